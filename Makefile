@@ -159,11 +159,11 @@ sim-retention: ## Seeds of the simulator for sites that drop old events, on all 
 sim-cuts: ## Seeds of the simulator for cuts of a tracked table's history, on all cores (SEEDS=40000)
 	@cargo run --release -p gundb-sim -- --cuts --seeds $(or $(SEEDS),40000) --jobs "$$(nproc)" --keep-going
 
-storm: ## Random lives on real servers: KIND=tables, numbers, fleet, production, years, or by default all (LIVES=100 for fewer, or SEEDS=7,20-29)
-	@$(MAKE) --no-print-directory --jobs=1 --keep-going $(addprefix storm-,$(or $(KIND),tables numbers fleet production years))
+storm: ## Random lives on real servers: KIND=tables, numbers, steps, fleet, production, years, or by default all (LIVES=100 for fewer, or SEEDS=7,20-29)
+	@$(MAKE) --no-print-directory --jobs=1 --keep-going $(addprefix storm-,$(or $(KIND),tables numbers steps fleet production years))
 
 storm-%:
-	@echo "unknown KIND=$*; choose tables, numbers, fleet, production or years" >&2; exit 2
+	@echo "unknown KIND=$*; choose tables, numbers, steps, fleet, production or years" >&2; exit 2
 
 .PHONY: storm-tables
 storm-tables: $(VERSIONS:%=extension-%) ## Random lives of an application with tracked tables (LIVES=1000, or SEEDS=7,20-29)
@@ -182,6 +182,11 @@ storm-production: $(VERSIONS:%=extension-%) ## Random lives of a hub with a sync
 .PHONY: storm-numbers
 storm-numbers: $(VERSIONS:%=extension-%) ## Random lives with interleaved keys, series, homes and overlaps (LIVES=500, or SEEDS=7,20-29)
 	@tests/storm.sh numbers --seeds $(or $(SEEDS),1-$(or $(LIVES),500))
+
+.PHONY: storm-steps
+storm-steps: $(VERSIONS:%=extension-%) ## Random lives of sites that follow a schema, with kills and restores (LIVES=500, or SEEDS=7,20-29)
+	@$(PROGRAM)
+	@tests/storm.sh steps --seeds $(or $(SEEDS),1-$(or $(LIVES),500))
 
 .PHONY: storm-years
 storm-years: $(VERSIONS:%=extension-%) ## Random lives over faked months: retention, wrong clocks, slips, restores (LIVES=200, or SEEDS=7,20-29)

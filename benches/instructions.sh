@@ -2,9 +2,10 @@
 # Instructions per operation of gundb and its rivals on PostgreSQL 15, counted by callgrind. Other load on the machine
 # does not change them. `make bench NAME=instructions` builds a release and calls this.
 #
-#   instructions.sh [ROW ...]   insert view daily update bulk read query · arrive live relay
+#   instructions.sh [ROW ...]   insert view daily update bulk read query · arrive live relay · released
 #
 #   BENCH_BEFORE=FILE           the results.tsv of a build without signatures, as a further rival
+#   BENCH_RELEASED=DIRECTORY    for the row released: a checkout of 0.4.0, after its `make bench-queries`
 #
 # The whole server runs under callgrind, so each process has a profile of its own. A session starts a new profile by
 # calling pg_jit_available(), and a background process when it reloads the configuration. The data is made before, at
@@ -15,7 +16,7 @@ cd "$(dirname "$0")/.."
 readonly all_rows='insert view daily update bulk read query arrive live relay'
 rows=" ${*:-$all_rows} "
 for row in $rows; do
-    [[ " $all_rows " == *" $row "* ]] || { sed -n '5s/^# *//p' "$0" >&2; exit 2; }
+    [[ " $all_rows released " == *" $row "* ]] || { sed -n '5s/^# *//p' "$0" >&2; exit 2; }
 done
 
 die() { printf 'bench: %s\n' "$@" >&2; exit 1; }
@@ -453,6 +454,33 @@ three_sites() {
     for database in author relay behind; do printf '\\q\n' >&"${questions[$database]}"; done
 }
 
+# --- a view in SQL that 0.4.0 has defined, before and after the update ------------------------------------------------
+
+count_tickets() {
+    restart_counted
+    load_buffers
+    count "$1" "INSERT INTO tickets $given VALUES ('Closed', :key, bench.ticket(:n));"
+}
+
+released_view() {
+    local cluster_top=${BENCH_RELEASED:?}
+    start
+    prepare -c 'CREATE DATABASE released'
+    prepare -d released -f "$cluster_top/benches/schema.sql" -f "$cluster_top/benches/queries.sql" \
+        -c "INSERT INTO tickets $given SELECT 'Closed', n, bench.ticket(n) FROM generate_series(1, 2000) n" -c 'VACUUM ANALYZE'
+    prepare -c 'CREATE DATABASE updated TEMPLATE released'
+    PGDATABASE=released count_tickets k-ticket-released
+    stop
+    cluster_top=$PWD
+    rm -rf "$cluster_home/trees"
+    ln -sfn "$(cluster_tree 15)" "$home/tree"
+    cluster_launch counted
+    cluster_use counted
+    prepare -d updated -c 'ALTER EXTENSION gundb UPDATE'
+    PGDATABASE=updated count_tickets k-ticket
+}
+
+if wants released; then released_view; fi
 if wants insert view daily update bulk read query; then one_site; fi
 if wants arrive live; then two_sites; fi
 if wants relay; then three_sites; fi

@@ -151,6 +151,7 @@ ROWS = [
             ("one INSERT with a view", "view", "view-trigger", "row trigger", 0.95),
             ("… if another site wrote the key last", "view-sites", "view-trigger", "row trigger", 0.95),
             ("… with a time zone and HAVING", "daily", "daily-trigger", "row trigger", 0.91),
+            ("a ticket, with a view that 0.4.0 has defined", "ticket", "ticket-released", "0.4.0", 1.0),
             ("UPDATE of a tracked row", "update-tracked", "update-audited", "audit trigger", 1.15),
             ("UPDATE of a tracked row", "update-tracked", "update-untracked", "untracked", None),
             ("… with a home", "update-home", "update-tracked", "without options", 0.87),

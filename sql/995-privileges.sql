@@ -14,7 +14,7 @@ DECLARE
         accept_gap, accept_key, accept_pending, accept_pending_until, acknowledge, add_peer, alter_peer, approve_deletion,
         begin_restore, close_history, compare, courier_export, courier_import, create_reducer_view, create_stream,
         create_view, define_event, detach_stream, dismiss_pending, drop_peer, drop_stream, end_restore,
-        expect_contact, export_bundle, export_sealed_bundle, give_up_events, grant_admin, grant_daemon, grant_peer,
+        expect_contact, export_bundle, export_sealed_bundle, follow_schema, give_up_events, grant_admin, grant_daemon, grant_peer,
         guard, guard_view, import_bundle, import_sealed_bundle, invite, join, known_streams, maintain, new_identity,
         note_peer, once, pause_peer, recovery_code, reset, restamp, restamp_events, restore_revoked, resume_peer,
         retire_site, review_conflicts, revoke_peer, revoke_site, revoked_events, served_peers, session_greet,
@@ -26,8 +26,8 @@ DECLARE
         name_if_known, peer_lag, peer_states, revocations, site_states, standing, status, suspect_views, table_problems}';
     -- pg_dump reads the sequences.
     public_relations CONSTANT name[] := '{
-        conflict, consumer, definition, difference, event_type, forgotten, hlc_mark, key_block, parked, pending,
-        packed_span, retention, site, span, stream, stream_table, tracked_table, transaction_span, view, view_number}';
+        conflict, consumer, definition, difference, event_type, forgotten, hlc_mark, key_block, migration, parked, pending,
+        packed_span, retention, schema_status, site, span, stream, stream_table, tracked_table, transaction_span, view, view_number}';
     monitor_relations CONSTANT name[] := '{
         expected_contact, health, lag, peer_status, problem, revocation, site_status}';
     everybody CONSTANT oid := 0;

@@ -52,6 +52,8 @@ COMMENT ON COLUMN gundb.pending.kind IS
 
 -- include 530-applications.sql
 
+-- include 540-migrations.sql
+
 -- replace 610-peers.sql compare
 
 -- include 620-contacts.sql sign_of_life

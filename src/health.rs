@@ -10,7 +10,7 @@ use crate::pg::attempt::if_possible;
 use crate::pg::call::ret;
 use crate::pg::guc::GucGuard;
 use crate::pg::{spi, subtransaction, wal};
-use crate::{catalog, forget, replication, retention, self_check, sql_function, tracking, trust, view};
+use crate::{catalog, forget, migration, replication, retention, self_check, sql_function, tracking, trust, view};
 use gundb_core::health::{Check, Code, Facts, Finding, Problem, Tool};
 use std::collections::BTreeSet;
 
@@ -91,6 +91,7 @@ fn run_check(check: Check) -> Result<Finding> {
         Check::Transfers => replication::reports::check_transfers(),
         Check::Tables => tracking::health::check(),
         Check::Conflicts => tracking::overlaps::check(),
+        Check::Migrations => migration::health::check(),
         Check::SelfCheck => self_check::results::check(),
         Check::Forgotten => forget::members::check_forgotten(),
         Check::History => forget::members::check_history(),

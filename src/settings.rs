@@ -15,9 +15,10 @@ static FORGET_AFTER: GucSetting<i32> = GucSetting::<i32>::new((FORGET_AFTER_MS /
 static SELF_CHECK_INTERVAL: GucSetting<i32> = GucSetting::<i32>::new((self_check::INTERVAL_MS / 1_000) as i32);
 static STAMP_ACTOR: GucSetting<bool> = GucSetting::<bool>::new(false);
 static DIAL_PEERS: GucSetting<bool> = GucSetting::<bool>::new(true);
-static REQUIRE_SIGNATURES: GucSetting<Requirement> = GucSetting::<Requirement>::new(Requirement::Auto);
+static REQUIRE_SIGNATURES: GucSetting<Switch> = GucSetting::<Switch>::new(Switch::Auto);
 static RECONNECT_MAX: GucSetting<i32> = GucSetting::<i32>::new(60);
 static AWAY: GucSetting<bool> = GucSetting::<bool>::new(false);
+static SHARE_DDL: GucSetting<Switch> = GucSetting::<Switch>::new(Switch::Auto);
 static RULE_TIMEOUT: GucSetting<i32> = GucSetting::<i32>::new(60_000);
 static ROW_WAIT: GucSetting<i32> = GucSetting::<i32>::new(2_000);
 static KEEP_ALIVE: GucSetting<i32> = GucSetting::<i32>::new(60);
@@ -27,9 +28,9 @@ static STREAM_OWNER: GucSetting<Option<CString>> = GucSetting::<Option<CString>>
 static ADDRESS: GucSetting<Option<CString>> = GucSetting::<Option<CString>>::new(None);
 static CONTEXT: GucSetting<Option<CString>> = GucSetting::<Option<CString>>::new(None);
 
-/// Values of `gundb.require_signatures`. Like PostgreSQL's settings of this kind, it takes true and false too.
+/// Values of a setting that is on, off or auto. Like PostgreSQL's settings of this kind, it takes true and false too.
 #[derive(Clone, Copy, pgrx::PostgresGucEnum)]
-enum Requirement {
+enum Switch {
     #[name = c"auto"]
     Auto,
     #[name = c"on"]
@@ -44,13 +45,24 @@ enum Requirement {
     False,
 }
 
+impl Switch {
+    fn chosen(self) -> Option<bool> {
+        match self {
+            Switch::Auto => None,
+            Switch::On | Switch::True => Some(true),
+            Switch::Off | Switch::False => Some(false),
+        }
+    }
+}
+
 /// Returns whether events of sites that sign need their signatures; None leaves that to the database.
 pub fn require_signatures() -> Option<bool> {
-    match REQUIRE_SIGNATURES.get() {
-        Requirement::Auto => None,
-        Requirement::On | Requirement::True => Some(true),
-        Requirement::Off | Requirement::False => Some(false),
-    }
+    REQUIRE_SIGNATURES.get().chosen()
+}
+
+/// Returns whether DDL is recorded or local; with None it is local, and a follower refuses it.
+pub fn share_ddl() -> Option<bool> {
+    SHARE_DDL.get().chosen()
 }
 
 /// Maximum databases of the cluster that may use gundb.
@@ -302,6 +314,14 @@ pub fn register() {
         c"Allows changes to rows of tracked tables whose home is another site.",
         c"Migrations of data need it, since no site is the home of all rows.",
         &AWAY,
+        GucContext::Userset,
+        GucFlags::default(),
+    );
+    GucRegistry::define_enum_guc(
+        c"gundb.share_ddl",
+        c"Records the DDL of clients, so that it runs at the sites that follow this one.",
+        c"With off, DDL stays at this site. With auto it does too, but a follower refuses it.",
+        &SHARE_DDL,
         GucContext::Userset,
         GucFlags::default(),
     );

@@ -16,6 +16,8 @@
 //!
 //! **COPY into gundb's own tables**, as during a restore. The hook invalidates the state derived from them.
 //!
+//! **DDL of clients** is [recorded](record) at the author of a schema, and refused at its followers.
+//!
 //! The hook calls the next one without a Rust guard in between, so that errors keep all their fields.
 //!
 //! Unsafe: the hook and parse nodes.
@@ -23,8 +25,10 @@
 use crate::admin::object_access;
 use crate::catalog;
 use crate::error::{Error, Result, state};
+use crate::migration::record;
 use crate::pg::boundary::{self, try_pg};
 use crate::pg::executor::elements;
+use crate::pg::parser::{self, Statement};
 use crate::replication::session;
 use crate::state::deferred::DeferredWork;
 use crate::state::{shared, stream, transaction};
@@ -87,8 +91,15 @@ unsafe extern "C-unwind" fn process_utility(
         if discards_all(node) {
             boundary::entry(session::client_left);
         }
+        let parsed = Statement::new(node);
+        let source = || {
+            let text = if text.is_null() { "" } else { CStr::from_ptr(text).to_str().unwrap_or_default() };
+            parser::cut(text, (*statement).stmt_location, (*statement).stmt_len)
+        };
+        let recording = boundary::entry(|| record::before(parsed, source, context));
         let tracked =
             boundary::entry(|| ddl::before(node, context == pg_sys::ProcessUtilityContext::PROCESS_UTILITY_SUBCOMMAND));
+        let recording = recording.map(|recording| boundary::entry(|| Ok(recording.starting_now())));
         match PREVIOUS {
             Some(previous) => {
                 previous(statement, text, read_only_tree, context, params, environment, destination, completion)
@@ -103,6 +114,9 @@ unsafe extern "C-unwind" fn process_utility(
                 destination,
                 completion,
             ),
+        }
+        if let Some(recording) = recording {
+            boundary::entry(|| record::after(recording, parsed, source()));
         }
         if let Some(tracked) = tracked {
             boundary::entry(|| ddl::after(tracked));

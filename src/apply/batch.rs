@@ -31,6 +31,7 @@ impl Work<'_> {
         }
         self.local.look_for(all.iter().flat_map(|incoming| &incoming.transaction.events))?;
         let verdicts = self.judge_and_store(&all)?;
+        self.barrier.store()?;
         catalog::record_spans(&spans(&all, &verdicts))?;
         self.keep_rest(&all, &verdicts, waited.as_deref())?;
         let mut stored = StoredLanes::default();
@@ -45,14 +46,22 @@ impl Work<'_> {
     /// only after a failure.
     fn judge_and_store(&mut self, all: &[Incoming]) -> Result<Vec<Verdict>> {
         let so_far = self.judge.so_far();
-        let verdicts = all.iter().map(|incoming| self.judge.verdict(incoming)).collect::<Vec<_>>();
+        let mut barrier = self.barrier;
+        let verdicts = Vec::from_iter(all.iter().map(|incoming| {
+            let verdict = self.judge.verdict_unless(incoming, |_| barrier.objection());
+            barrier.pass(barrier.has_step(&incoming.transaction.events), &verdict);
+            verdict
+        }));
         self.local.check()?;
         let stored = all.iter().zip(&verdicts).filter(|(_, verdict)| matches!(verdict, Verdict::Take(_)));
         let Some(greatest) = stored.map(|(incoming, _)| incoming.transaction.greatest_stamp()).max() else {
             return Ok(verdicts);
         };
         match (store::attempt(self.database, self.local, greatest, taken(all, &verdicts))?, all) {
-            (Ok(()), _) => return Ok(verdicts),
+            (Ok(()), _) => {
+                self.barrier = barrier;
+                return Ok(verdicts);
+            }
             (Err(why), [refused]) if self.local.repeated_id(taken(all, &verdicts))?.is_none() => {
                 self.judge.go_back(so_far);
                 self.objections.insert(refused.transaction.id, why);
@@ -66,9 +75,12 @@ impl Work<'_> {
     }
 
     fn judge_and_store_one(&mut self, incoming: &Incoming) -> Result<Verdict> {
-        let Work { judge, local, database, objections, .. } = self;
+        let Work { judge, local, database, objections, barrier, .. } = self;
         let Transaction { id, events, .. } = &incoming.transaction;
         let mut object = |fresh: &Fresh| {
+            if barrier.is_closed() {
+                return Ok(barrier.objection());
+            }
             let events = events.iter().filter(|event| fresh.has(event)).collect::<Vec<_>>();
             if let Some(refusal) = local.repeated_id(events.iter().copied())? {
                 return Ok(Some(Verdict::Refuse(refusal)));
@@ -87,6 +99,7 @@ impl Work<'_> {
             })
         });
         local.check()?;
+        barrier.pass(barrier.has_step(events), &verdict);
         failure.map_or(Ok(verdict), Err)
     }
 
@@ -157,6 +170,7 @@ impl Work<'_> {
             Wait::Stream(stream) => ("stream", Some(*stream), None, format!("stream {} does not exist here", stream.0)),
             Wait::Behind(_) => ("behind", None, None, "an earlier event of its site is pending".to_owned()),
             Wait::Cause(_) => ("behind", None, None, "an event on which it may depend is pending".to_owned()),
+            Wait::Rules if objection.is_none() => ("behind", None, None, "a step of the schema runs first".to_owned()),
             Wait::Rules => (REFUSED, None, None, objection.map(|why| why.reason.clone()).unwrap_or_default()),
         };
         let is_new = document.is_some();

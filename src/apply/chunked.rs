@@ -81,6 +81,8 @@ struct Summary {
     declares: BTreeSet<StreamName>,
     /// Streams by which it tracks tables.
     tracks: Vec<String>,
+    /// True if it has a step of the schema.
+    has_step: bool,
     evidence: Option<Refused>,
 }
 
@@ -104,6 +106,7 @@ impl Work<'_> {
             verdict = self.judge.outlook(&summary.judging);
         }
         self.local.check()?;
+        verdict = self.barrier.objection().filter(|_| matches!(verdict, Verdict::Take(_))).unwrap_or(verdict);
         let mut stored = StoredLanes::default();
         if let Verdict::Take(fresh) = &verdict {
             store::announce(self.database, summary.ends)?;
@@ -127,6 +130,8 @@ impl Work<'_> {
                 }
             }
         }
+        self.barrier.pass(summary.has_step, &verdict);
+        self.barrier.store()?;
         self.judge.end(&summary.judging, &verdict);
         self.keep_chunked(chunked, &summary, &verdict)?;
         stored.update_views(self.database, self.local, None)?;
@@ -141,7 +146,8 @@ impl Work<'_> {
         let lacks = waited.stream.is_some_and(|stream| self.local.stream(stream).is_none());
         let is_early = !chunked.accepted && waited.until.is_some_and(|until| until > self.bounds.stamp_max);
         let is_refused = waited.is_refused && !self.is_retry;
-        let still_waits = lacks || is_early || is_refused || self.judge.is_behind(&waited.waiter);
+        let still_waits =
+            lacks || is_early || is_refused || self.barrier.is_closed() || self.judge.is_behind(&waited.waiter);
         Ok(still_waits.then(|| waited.waiter.clone()))
     }
 
@@ -166,6 +172,7 @@ impl Work<'_> {
             ends: chunked.id.xact,
             declares: BTreeSet::new(),
             tracks: Vec::new(),
+            has_step: false,
             evidence: None,
         };
         chunked.each_part(self.local, self.leaves_out, |Part { events, epochs, ends, .. }| {
@@ -183,6 +190,7 @@ impl Work<'_> {
                     summary.tracks.extend(event.key.clone());
                 }
             }
+            summary.has_step |= self.barrier.has_step(&events);
             let was_well = summary.judging.refusal().is_none();
             self.judge.part(&mut summary.judging, &events);
             if let Some(refusal) = summary.judging.refusal().filter(|refusal| was_well && !refusal.problem.is_gap()) {

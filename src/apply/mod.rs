@@ -16,6 +16,7 @@
 //! | `batch` | complete transactions, processed together |
 //! | `chunked` | a transaction in parts |
 //! | `part` | a buffered part of a transaction |
+//! | `barrier` | makes events wait for a step of the schema |
 //! | `store` | stores events in their streams and views |
 //! | `constraints` | constraints that PostgreSQL does not check for replicated rows |
 //! | `rows`, `indexes` | direct inserts into the heap and the indexes |
@@ -25,6 +26,7 @@
 //! | `early` | accepts or dismisses transactions from the future |
 //! | `testing` | functions by which tests apply events; test builds only |
 
+mod barrier;
 mod batch;
 mod chunked;
 mod constraints;
@@ -48,6 +50,7 @@ pub use retries::{retry, retry_due};
 pub use staged_json::write as as_json;
 pub use waiting::waiting_clock;
 
+use crate::apply::barrier::Barrier;
 use crate::apply::batch::Batch;
 use crate::apply::local_state::{LocalState, NotApplied};
 use crate::apply::staged_json::StagedTransaction;
@@ -60,7 +63,7 @@ use crate::settings;
 use crate::state::deferred::DeferredWork;
 use crate::state::shared::Database;
 use crate::state::transaction;
-use gundb_core::apply::{BlockedTransactions, Bounds, EARLY_MAX, Incoming, Judge, Verdict};
+use gundb_core::apply::{BlockedTransactions, Bounds, EARLY_MAX, Incoming, Judge, Receiver, Verdict};
 use gundb_core::limits::{KEY_BYTES_MAX, TYPE_BYTES_MAX};
 use gundb_core::{EpochRecord, Hlc, Limits, SiteId, TransactionId};
 use std::collections::{BTreeMap, BTreeSet};
@@ -98,6 +101,7 @@ struct Work<'a> {
     /// True if nothing has arrived, and waiting transactions are being retried.
     is_retry: bool,
     judge: Judge<'a, LocalState>,
+    barrier: Barrier,
     /// Errors of tables that refused transactions, which now wait.
     objections: BTreeMap<TransactionId, AttemptError>,
 }
@@ -138,6 +142,7 @@ pub fn apply(delivery: Delivery, waiting_of: &BTreeSet<SiteId>) -> Result<Vec<Ve
         leaves_out: delivery.leaves_out,
         is_retry,
         judge: Judge::new(&local, &bounds),
+        barrier: Barrier::read(local.own().0)?,
         objections: BTreeMap::new(),
     };
     let mut verdicts = Vec::new();

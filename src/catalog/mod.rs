@@ -42,6 +42,11 @@ mod reports;
 mod restamp;
 mod retention;
 mod runs;
+mod schema_entries;
+mod schema_facts;
+mod schema_lists;
+mod schema_notes;
+mod schema_roles;
 mod secrets;
 mod self_check;
 mod shared_views;
@@ -109,6 +114,11 @@ pub use reports::*;
 pub use restamp::*;
 pub use retention::*;
 pub use runs::*;
+pub use schema_entries::*;
+pub use schema_facts::*;
+pub use schema_lists::*;
+pub use schema_notes::*;
+pub use schema_roles::*;
 pub use secrets::{
     conceal_statement, delete_peer_secrets, encrypt_secrets, lock_secrets, peer_secret, set_peer_secret,
     set_site_secrets, site_secrets,

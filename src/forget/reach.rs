@@ -14,7 +14,7 @@ use crate::tracking::table::Tracked;
 use crate::tracking::untracked;
 use crate::view::table::ViewTable;
 use gundb_core::forget::{self, EVENTS_MAX, ForgetError, Log, Record, Target};
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::sync::filter::is_permanent;
 use gundb_core::{Event, StreamId};
 use pgrx::pg_sys::Oid;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -295,9 +295,11 @@ fn keys_and_ids<'a>(events: impl Iterator<Item = &'a Event>) -> Vec<(String, Uui
 
 fn streams(names: Option<Vec<String>>) -> Result<Vec<StreamTable>> {
     match names {
-        Some(names) if names.iter().any(|name| name == SYSTEM_STREAM) => Err(ForgetError::Definitions.into()),
+        Some(names) if names.iter().any(|name| is_permanent(StreamId::of_name(name))) => {
+            Err(ForgetError::Definitions.into())
+        }
         Some(names) => names.iter().map(|name| stream_table(name)).collect(),
-        None => Ok(catalog::streams()?.into_iter().filter(|stream| stream.name != SYSTEM_STREAM).collect()),
+        None => Ok(catalog::streams()?.into_iter().filter(|stream| !is_permanent(stream.stream)).collect()),
     }
 }
 

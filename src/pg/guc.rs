@@ -33,6 +33,15 @@ pub fn set_for_transaction(name: &CStr, value: &CStr) {
     set(name, value, pg_sys::GucContext::PGC_USERSET, pg_sys::GucAction::GUC_ACTION_LOCAL);
 }
 
+/// Returns the value of a parameter; an empty text if there is no such parameter.
+pub fn get(name: &CStr) -> String {
+    // SAFETY: the result is NUL-terminated or null, and is copied at once.
+    unsafe {
+        let value = pg_sys::GetConfigOption(name.as_ptr(), true, false);
+        if value.is_null() { String::new() } else { CStr::from_ptr(value).to_string_lossy().into_owned() }
+    }
+}
+
 fn set(name: &CStr, value: &CStr, context: pg_sys::GucContext::Type, action: pg_sys::GucAction::Type) {
     let source = pg_sys::GucSource::PGC_S_SESSION;
     // SAFETY: NUL-terminated strings, which are copied.

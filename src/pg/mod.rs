@@ -6,6 +6,7 @@
 //! | `call`, `datum`, `jsonb`, `jsonb_builder` | arguments and results; values as bytes; documents read and built |
 //! | `spi`, `executor`, `limit` | running SQL; the statement that is running; its LIMIT |
 //! | `scan`, `index`, `relation`, `advisory` | scans of a stream's table; its indexes; the relation cache; locks |
+//! | `parser`, `written` | the statements of a text, and what each is about; the tables that statements write |
 //! | `head_hints` | where a scan first looks for the head of a lane |
 //! | `sequence`, `planner` | setting sequences; the substitute for `setval` in plans |
 //! | `subtransaction`, `attempt` | work that can be rolled back; work that may fail |
@@ -37,6 +38,7 @@ pub mod jsonb_builder;
 mod kept_plans;
 pub mod limit;
 pub mod memcheck;
+pub mod parser;
 pub mod planner;
 pub mod random;
 pub mod relation;
@@ -51,4 +53,5 @@ pub mod strong_locks;
 pub mod subtransaction;
 pub mod time_zone;
 pub mod wal;
+pub mod written;
 pub mod yielding;

@@ -41,6 +41,11 @@ pub fn is_exchanging() -> bool {
 /// Applies these settings for the connection of a site that has dialled in.
 pub fn pin() {
     IS_EXCHANGING.store(true, Relaxed);
+    pin_settings();
+}
+
+/// Applies these settings in a process that exchanges no events.
+pub fn pin_settings() {
     PINNED.iter().chain(PINNED_LATER).for_each(|(name, value)| guc::set_for_session(name, value));
 }
 

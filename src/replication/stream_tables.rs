@@ -13,6 +13,7 @@ use crate::pg::spi;
 use crate::replication::link_configuration;
 use crate::settings;
 use crate::state::transaction;
+use gundb_core::sync::filter::SCHEMA_STREAM;
 use gundb_core::{StreamId, StreamName};
 
 /// Maximum streams per transaction, since each takes some locks.
@@ -60,7 +61,7 @@ pub fn create_missing_tables() -> Result<CreatedTables> {
 
 /// Creates the table of a stream, under another name if its own is taken. Returns whether the stream has a table.
 fn create_table(name: &str) -> Result<bool> {
-    let is_history = catalog::tracked_at(name)?.is_some();
+    let is_history = name == SCHEMA_STREAM || catalog::tracked_at(name)?.is_some();
     let kind = if is_history { StreamKind::History } else { StreamKind::Events };
     let schema = if is_history { catalog::SCHEMA.to_owned() } else { settings::stream_schema() };
     if schema == "gundb" || schema.starts_with("pg_") {

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `shared`, `mailbox`, `writers`, `preload` | from start to stop of the server, in shared memory |
 //! | `lane_heads`, `last_writers`, `change_log`, `promises`, `callers`, `unwritten` | the same |
-//! | `transaction`, `changes`, `event_cache` | a transaction |
+//! | `transaction`, `changes`, `event_cache`, `step` | a transaction |
 //! | `appending`, `drop_permission` | a statement |
 //! | `stream` | until a stream's table changes |
 //! | `head_cache` | until a stream's events change |
@@ -28,6 +28,7 @@ pub mod place;
 pub mod preload;
 pub mod promises;
 pub mod shared;
+pub mod step;
 pub mod stream;
 pub mod transaction;
 pub mod unwritten;

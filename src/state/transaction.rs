@@ -12,6 +12,7 @@ use crate::state::changes::{Changes, Savepoint};
 use crate::state::deferred::DeferredWork;
 use crate::state::event_cache::EventCache;
 use crate::state::shared::{self, Database};
+use crate::state::step::Draft;
 use crate::state::{epoch_cache, lane_heads, writers};
 use gundb_core::{Chain, Clock, Hlc, Lane, SiteId};
 use pgrx::pg_sys;
@@ -76,6 +77,8 @@ pub struct Transaction {
     pub held_off: Vec<pg_sys::Oid>,
     /// Changes to tracked tables that are not events yet.
     pub changes: Changes,
+    /// The step of the schema that the commit appends.
+    pub step: Option<Box<Draft>>,
     /// Calls of `append` that need the stamps of their rows, innermost last.
     captures: Vec<Capture>,
     /// State before each open subtransaction, innermost last.
@@ -100,6 +103,8 @@ struct Before {
     held_off: usize,
     /// [`Transaction::changes`].
     changes: Savepoint,
+    /// Number of the parts of [`Transaction::step`].
+    step_parts: usize,
 }
 
 /// Values that the stamp trigger assigned to a row.
@@ -137,8 +142,8 @@ thread_local! {
             drawn: None,
             waiting: BTreeSet::new(),
             gave_ids: false,
-confirms_held: false,
-is_promise: false,
+            confirms_held: false,
+            is_promise: false,
             dropped_database: None,
             extension_changed: None,
             in_session: false,
@@ -148,6 +153,7 @@ is_promise: false,
             ends_run: false,
             held_off: Vec::new(),
             changes: Changes::NONE,
+            step: None,
             captures: Vec::new(),
             subtransactions: Vec::new(),
         })
@@ -451,6 +457,7 @@ unsafe extern "C-unwind" fn at_subtransaction_event(
                     recorded: transaction.recorded,
                     held_off: transaction.held_off.len(),
                     changes: transaction.changes.savepoint(),
+                    step_parts: transaction.step.as_ref().map_or(0, |step| step.parts.len()),
                 };
                 transaction.subtransactions.push(before);
             });
@@ -471,6 +478,7 @@ unsafe extern "C-unwind" fn at_subtransaction_event(
                 transaction.arriving = before.arriving;
                 transaction.recorded = before.recorded;
                 transaction.changes.roll_back_to(before.changes);
+                transaction.step.iter_mut().for_each(|step| step.parts.truncate(before.step_parts));
                 Some((before.plans, transaction.held_off.split_off(before.held_off)))
             });
             if let Some((plans, held_off)) = undone {

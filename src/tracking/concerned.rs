@@ -13,6 +13,7 @@ use crate::tracking::options::definitions::{OPTIONS_CONFIRMED, TABLE_OPTIONS};
 use crate::view::online_build::with_stream;
 use core::ops::ControlFlow;
 use gundb_core::members::ACKNOWLEDGED;
+use gundb_core::migration::SCHEMA_REPORTED;
 use gundb_core::tracked::TABLE_TRACKED;
 use gundb_core::{Lane, STREAM_DECLARED, SiteId};
 use pgrx::pg_sys::Oid;
@@ -48,7 +49,7 @@ impl Concerned {
             }
             CLAIMED | REQUESTED | GIVEN | SPENT => self.ledgers.extend(key.map(str::to_owned)),
             // A `KeysSpent` comes with an interleaving.
-            INTERLEAVED | ACKNOWLEDGED | TABLE_RENAMED => {}
+            INTERLEAVED | ACKNOWLEDGED | TABLE_RENAMED | SCHEMA_REPORTED => {}
             _ => self.is_everything = true,
         }
         if self.is_everything { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }

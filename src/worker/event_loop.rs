@@ -47,6 +47,18 @@ pub fn listen_to_signals() {
     }
 }
 
+/// Unblocks signals in a process that runs the SQL of others. That could catch a cancel, so the process exits instead.
+pub fn exit_on_signal() {
+    unsafe extern "C-unwind" {
+        fn die(signal: c_int);
+    }
+    // SAFETY: in a background worker, before anything else.
+    unsafe {
+        on_signal(pg_sys::SIGTERM as i32, Some(die));
+        pg_sys::BackgroundWorkerUnblockSignals();
+    }
+}
+
 unsafe extern "C-unwind" fn stop(_signal: i32) {
     // SAFETY: flags that signal handlers may set, and a latch that may be set in one.
     unsafe {

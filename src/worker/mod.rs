@@ -27,12 +27,15 @@
 //! | `epochs` | schedule for packing epochs |
 //! | `reviews` | schedule for reviewing the keys with conflicts |
 //! | `rules` | the process that checks declared rules, and its schedule |
+//! | `migrations`, `migrator` | schedule for the steps of the schema; the process that runs them |
+//! | `child` | starting these two processes |
 //! | `self_check` | schedule for comparing rows with their events |
 //! | `store` | this database as the sessions' store |
 //!
 //! Unsafe: background workers.
 
 mod callers;
+mod child;
 mod chore;
 mod compare;
 mod connection;
@@ -41,6 +44,8 @@ mod deferred;
 mod epochs;
 pub mod event_loop;
 pub mod launcher;
+mod migrations;
+mod migrator;
 mod notices;
 mod peers;
 mod probes;
@@ -180,6 +185,7 @@ fn work(mine: &Database) -> Result<bool> {
     let mut probes = probes::Probes::default();
     let mut callers = callers::Callers::new(Instant::now());
     let mut waiting_tables = waiting_tables::WaitingTables::default();
+    let mut migrations = migrations::Migrations::default();
     // Commits wake nobody while there is no worker, and the previous worker may have ended with unsent news.
     let (mut is_first, mut tell_at) = (true, Instant::now());
     let (mut pace, mut has_waited) = (TELL_EVERY, false);
@@ -214,9 +220,11 @@ fn work(mine: &Database) -> Result<bool> {
             }
             key_blocks.news(now, &streams);
             waiting_tables.news(now, &streams);
+            migrations.news(now, &streams);
             upkeep.news(&streams);
             deferred.news(mine, now, streams.iter().any(|name| name == SYSTEM_STREAM));
         }
+        let steps_in = migrations.run_due(now, mine.peers_generation())?;
         deferred.run_due(mine)?;
         let tables_in = waiting_tables.run_due(mine.peers_generation())?;
         let keys_in = key_blocks.run_due(mine.peers_generation())?;
@@ -233,7 +241,7 @@ fn work(mine: &Database) -> Result<bool> {
         let tell = mine.is_called().then(|| tell_at.saturating_duration_since(now));
         has_waited = tell.is_some();
         let figures = event_loop::report_figures()?;
-        let own = [more.then_some(Duration::ZERO), tell, deferred.wakes_in(now), notices.wakes_in()];
+        let own = [more.then_some(Duration::ZERO), tell, steps_in, deferred.wakes_in(now), notices.wakes_in()];
         let wakes =
             own.into_iter().chain([peers.wakes_in(now), figures, keys_in, Some(upkeep.wakes_in(now)), Some(tidy_in)]);
         if !event_loop::wait(wakes.chain([tables_in, callers_in, Some(probes_in)]).flatten().min(), peers.descriptor())?

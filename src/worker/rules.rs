@@ -1,8 +1,6 @@
 //! The process that checks [declared rules](crate::tracking::options::rules), and its schedule. A query cannot be cut
 //! into steps, so it does not run in the worker.
 //!
-//! Must hold: that process ends with the worker, so it keeps nobody from dropping or copying the database.
-//!
 //! Unsafe: background workers, timeouts.
 
 use crate::catalog::{self, Rule};
@@ -12,13 +10,14 @@ use crate::pg::guc::{self, GucGuard};
 use crate::pg::{activity, boundary};
 use crate::tracking::options::rules::{self, PENDING};
 use crate::tracking::table;
+use crate::worker::child::{self, Child};
 use crate::worker::chore::chore;
+use crate::worker::event_loop;
 use crate::worker::transaction::{TransactionError, transaction};
-use crate::worker::{event_loop, launcher};
 use crate::{replication, settings};
 use core::ffi::c_int;
 use gundb_core::forget::DAY_MS;
-use pgrx::pg_sys::{self, Datum, Oid};
+use pgrx::pg_sys::{Datum, Oid};
 use std::time::{Duration, Instant};
 
 /// Time between a change and the check, and between two attempts while rules lack a result.
@@ -36,19 +35,6 @@ unsafe extern "C-unwind" {
     fn disable_timeout(id: c_int, keep_indicator: bool);
 }
 
-/// A running check, with its beginning.
-struct Checker(*mut pg_sys::BackgroundWorkerHandle, Instant);
-
-impl Drop for Checker {
-    fn drop(&mut self) {
-        // SAFETY: a handle of this process, which is not used again.
-        unsafe {
-            pg_sys::TerminateBackgroundWorker(self.0);
-            pg_sys::pfree(self.0.cast());
-        }
-    }
-}
-
 pub struct RuleChecks {
     look_at: Instant,
     rested: Instant,
@@ -56,7 +42,7 @@ pub struct RuleChecks {
     has_rules: bool,
     /// True if rows may have changed since the last check began.
     has_news: bool,
-    checker: Option<Checker>,
+    checker: Option<Child>,
 }
 
 impl RuleChecks {
@@ -74,12 +60,11 @@ impl RuleChecks {
 
     /// Starts a check if it is time to. Returns the time until the next look.
     pub fn run_due(&mut self, now: Instant) -> Result<Duration> {
-        if let Some(Checker(handle, begun)) = &self.checker {
-            // SAFETY: a handle of this process, whose latch is set when the other ends.
-            if unsafe { pg_sys::GetBackgroundWorkerPid(*handle, &mut 0) } != pg_sys::BgwHandleStatus::BGWH_STOPPED {
+        if let Some(checker) = &self.checker {
+            if checker.is_running() {
                 return Ok(SOON);
             }
-            self.rested = now + (begun.elapsed() * REST).min(Duration::from_millis(DAY_MS));
+            self.rested = now + (checker.begun.elapsed() * REST).min(Duration::from_millis(DAY_MS));
             self.checker = None;
         }
         if self.look_at.max(self.rested) <= now {
@@ -88,7 +73,9 @@ impl RuleChecks {
             let is_due = all.as_ref().is_none_or(|all| all.iter().any(|rule| self.has_news || is_due(rule)));
             let has_failed =
                 all.iter().flatten().any(|rule| rule.obstacle.is_some()) && now >= self.rested + LOOK_EVERY / 2;
-            self.checker = all.filter(|_| is_due || has_failed).and_then(|_| start());
+            self.checker = all
+                .filter(|_| is_due || has_failed)
+                .and_then(|_| Child::start("gundb rules", "gundb_rules_main", Oid::INVALID));
             self.has_news &= self.has_rules && self.checker.is_none();
             self.look_at = now + if is_due { RETRY_AFTER } else { LOOK_EVERY };
         }
@@ -99,18 +86,6 @@ impl RuleChecks {
 fn is_due(rule: &Rule) -> bool {
     let is_old = rule.checked_ms.is_none_or(|at_ms| at_ms.abs_diff(run::now_ms()) >= DAY_MS);
     rule.obstacle.as_ref().map_or(is_old, |why| why == PENDING)
-}
-
-/// Returns None if no slot is free.
-fn start() -> Option<Checker> {
-    // SAFETY: variables of this process; PostgreSQL copies the description, and the handle outlives transactions.
-    unsafe {
-        let database = pg_sys::MyDatabaseId;
-        let mut description = launcher::for_database("gundb rules", "gundb_rules_main", database);
-        let mut handle = core::ptr::null_mut();
-        let register = |_: &mut _| pg_sys::RegisterDynamicBackgroundWorker(&mut description, &mut handle);
-        pgrx::PgMemoryContexts::TopMemoryContext.switch_to(register).then(|| Checker(handle, Instant::now()))
-    }
 }
 
 /// The main function of the process that checks rules.
@@ -124,10 +99,9 @@ pub unsafe extern "C-unwind" fn gundb_rules_main(arg: Datum) {
     unsafe {
         boundary::entry(|| {
             event_loop::listen_to_signals();
-            pg_sys::BackgroundWorkerInitializeConnectionByOid(Oid::from(arg.value() as u32), Oid::INVALID, 0);
+            child::connect(arg);
             replication::settings::pin_all_transactions();
             guc::set_for_session(c"search_path", c"pg_catalog, pg_temp");
-            pg_sys::CurrentMemoryContext = pg_sys::TopMemoryContext;
             check_all().or_else(|failure| if event_loop::is_stopped() { Ok(()) } else { Err(failure) })
         })
     }

@@ -2,7 +2,7 @@
 //!
 //! Must hold: each table has its own transaction, and its failure is reported and stops nothing else.
 
-use crate::catalog;
+use crate::catalog::{self, SchemaNote, SchemaProgress, SchemaStage};
 use crate::error::{Result, state};
 use crate::log::heads;
 use crate::pg::attempt::LockTimeout;
@@ -249,6 +249,9 @@ fn maintain(table: Oid, rewrite: Rewrite, turn: Option<keys::Turn>) -> Result<(L
         return Ok((Left::Waiting, None));
     }
     let Some(tracked) = table::find(table)? else { return Ok((Left::Nothing, None)) };
+    if tracked.is_blank() && SchemaProgress::read()?.is_some_and(|progress| progress.stage == SchemaStage::Loaded) {
+        return Ok((Left::Waiting, None));
+    }
     let is_waiting = follow::follow(&tracked)?;
     let Some(tracked) = table::find(table)? else { return Ok((Left::Nothing, None)) };
     let keys = match turn {

@@ -19,6 +19,7 @@
 //! | [`copy_detection`] | whether a restored copy may exchange events beside its original |
 //! | [`forget`] | orders that remove the content of events |
 //! | [`members`] | acknowledgements, and stable history |
+//! | [`migration`] | the steps of a schema that travels |
 //! | [`health`] | health checks that all kinds of sites share |
 //! | [`self_check`] | results of comparing rows with their events, and with other sites |
 //! | [`limits`] | limits and name rules that every site applies |
@@ -77,6 +78,7 @@ pub mod interval;
 pub mod json;
 pub mod limits;
 pub mod members;
+pub mod migration;
 pub mod order;
 pub mod page;
 pub mod quantity;

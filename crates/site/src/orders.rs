@@ -90,7 +90,9 @@ pub(crate) fn note_restores<B: Backend>(site: &mut B, stream: &str, removals: &[
         for request in requests.iter().filter(|_| !dropped.is_empty()) {
             let ids = request.records.iter().map(|record| record.ids(log)).collect::<Result<Vec<_>, _>>()?;
             if ids.iter().flatten().any(|id| dropped.contains(&forget::restored_id(id))) {
-                restored.push(Record { restored_ms: restored_ms(log, [request])?, ..request.first.clone() });
+                let mut record = request.first.clone();
+                record.restored_ms = restored_ms(log, [request])?;
+                restored.push(record);
             }
         }
         Ok(restored)

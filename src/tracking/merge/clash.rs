@@ -3,7 +3,7 @@
 //! Must hold: a clash is judged between rows as their events give them, never by a row that is late. It is not
 //! settled if the author of either row was free of the constraint: the row waits for this site's migration instead.
 
-use crate::catalog::{self, RowEvent};
+use crate::catalog::{self, OutstandingStep, RowEvent, SchemaNote};
 use crate::error::{Result, state};
 use crate::pg::attempt::{AttemptError, LockTimeout, attempt};
 use crate::pg::spi;
@@ -40,6 +40,10 @@ struct Pair {
 /// Settles clashes of rows that wait for unique values, and which this transaction has locked. Returns the keys that
 /// gave way; their rows are yet to be written.
 pub fn settle(histories: &Histories, blocked: &BTreeSet<String>) -> Result<BTreeSet<String>> {
+    // The step may drop the constraint, or convert the rows.
+    if OutstandingStep::read()?.is_some() {
+        return Ok(BTreeSet::new());
+    }
     let tracked = histories.tracked;
     let mut numbers = Numbers::of(tracked)?;
     let clashes = attempt(LockTimeout::Short, || confirmed(tracked, blocked, find(histories, blocked, &mut numbers)?))?;

@@ -46,6 +46,11 @@ pub fn is_named(options: &TableOptions, one: &SchemaSequence) -> bool {
         && (listed(&options.sequences).contains(name) || *table == Oid::INVALID && is_made_at_run_time(options, name))
 }
 
+/// Returns true if a pattern names a sequence, so that the other sites create it by themselves.
+pub fn travels(schema: &str, name: &str) -> Result<bool> {
+    Ok(is_made_at_run_time(&definitions::for_each_table(schema)?, name))
+}
+
 fn is_made_at_run_time(options: &TableOptions, name: &str) -> bool {
     let patterns = Vec::from_iter(listed(&options.sequences).iter().filter(|pattern| pattern.contains('*')));
     Filter::parse(&patterns).is_ok_and(|patterns| is_skipped(&patterns, name))

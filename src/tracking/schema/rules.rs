@@ -96,6 +96,11 @@ impl Rules {
         self.own.whole
     }
 
+    /// Returns true if the site that begins tables wants all of the schema tracked.
+    pub fn is_whole_at_beginner(&self) -> bool {
+        self.beginner().and_then(|site| self.all.last_of(site, |_| false)).is_some_and(|declared| declared.whole)
+    }
+
     pub fn skips(&self, table: &str) -> bool {
         is_skipped(&self.skipped, table)
     }

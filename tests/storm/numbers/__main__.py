@@ -1,70 +1,15 @@
-"""Lives random lives of sites with interleaved keys, series, homes and overlaps. Fails if any life has a fault."""
+"""Lives random lives of sites with interleaved keys, series, homes and overlaps."""
 
-import argparse
 import sys
-import textwrap
-import time
-from collections import Counter
-from collections.abc import Mapping
-from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
+from collections.abc import Sequence
 
-import psycopg
-
-from storm.dice import seeds
-from storm.numbers.world import NAMES, Fault, World
-from storm.server import CRASH, Server
-from storm.verdict import Finding, Verdict
+from storm.lives import main
+from storm.numbers.world import Fault, World
 
 
-def live(seed: int, servers: Mapping[int, Server]) -> tuple[World, Finding | None]:
-    """Lives the life of a seed in new databases, and prints its finding."""
-    world, finding, log = World(seed, servers), None, []
-    try:
-        world.run()
-    except Finding as found:
-        finding = found
-    except psycopg.Error as error:
-        finding = Finding(Verdict.ERROR, f"{error.sqlstate}: {error}")
-    for site in world.sites.values():
-        if finding and not site.admin.connection.closed:
-            log += site.admin.ask("SELECT current_database() || ': ' || message FROM gundb.table_problems()")
-        site.close()
-    for server in servers.values():
-        server.clear(NAMES)
-        if crashes := [line for line in server.new_log_lines() if CRASH.search(line) or "assertion" in line]:
-            finding = Finding(Verdict.CRASH, "\n".join(crashes))
-    if finding:
-        lines = [*world.record.story, *log, "", finding.details, f"To repeat it: tests/storm.sh numbers --seeds {seed}"]
-        text = textwrap.indent("\n".join(lines), "    ")
-        print(f"seed {seed}: {finding.verdict.value}\n{text}\n", flush=True)
-    return world, finding
-
-
-def main() -> int:
-    parser = argparse.ArgumentParser("tests/storm.sh numbers", description=__doc__)
-    parser.add_argument("--seeds", type=seeds, default="1-20", help="such as 7 or 1-100,250; default: %(default)s")
-    parser.add_argument("--home", type=Path, required=True, help=argparse.SUPPRESS)
-    parser.add_argument("--jobs", type=int, required=True, help=argparse.SUPPRESS)
-    parser.add_argument("--program", type=Path, help=argparse.SUPPRESS)
-    arguments = parser.parse_args()
-    start, left = time.monotonic(), iter(arguments.seeds)
-
-    def work(job: int) -> list[tuple[World, Finding | None]]:
-        servers = {version: Server(arguments.home / f"{version}-{job + 1}", version) for version in (15, 18)}
-        return [live(seed, servers) for seed in left]
-
-    with ThreadPoolExecutor(arguments.jobs) as pool:
-        outcomes = [outcome for some in pool.map(work, range(arguments.jobs)) for outcome in some]
-    worlds = [world for world, _ in outcomes]
+def describe(worlds: Sequence[World]) -> str:
     had = f"{sum(len(one.acts) for one in worlds)} documents, {sum(one.planted for one in worlds)} rows with overlaps"
-    restores = sum(bool(one.backup) for one in worlds)
-    print(f"{len(outcomes)} lives in {time.monotonic() - start:.0f} seconds, with {had}, {restores} restores")
-    counts = Counter(finding.verdict for _, finding in outcomes if finding)
-    for verdict in (*Fault, Verdict.FALSE_ALARM, Verdict.SILENT_DIFFERENCE, Verdict.STUCK, Verdict.CRASH):
-        print(f"{counts[verdict]:6}  {verdict.value}")
-    print(f"{counts[Verdict.ERROR]:6}  error")
-    return 1 if counts else 0
+    return f"{had}, {sum(bool(one.backup) for one in worlds)} restores"
 
 
-sys.exit(main())
+sys.exit(main("numbers", lambda seed, servers, _: World(seed, servers), Fault, describe))

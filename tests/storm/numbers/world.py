@@ -13,11 +13,11 @@ from itertools import combinations
 import psycopg
 
 from storm.dice import Dice
+from storm.lives import NAMES
 from storm.server import Server, holds_within, wait_until
 from storm.site import Dump, Record, Site
 from storm.verdict import Finding, Verdict
 
-NAMES = ("a", "b", "c")
 STEPS = 30
 TICKETS = 3
 ACTIONS = {"file": 10, "post": 6, "touch": 3, "change": 5, "carry": 8, "setval": 2, "close": 1}

@@ -9,7 +9,7 @@ use uuid::Uuid;
 use super::content::{key_in, members, object, text};
 use super::{Content, FORGOTTEN, NewEvent};
 use crate::json::{Json, Object};
-use crate::sync::filter::system_stream;
+use crate::sync::filter::is_permanent;
 use crate::{Event, SiteId};
 
 /// Maximum ids of one order.
@@ -38,7 +38,7 @@ pub struct Order {
 
 /// Returns true if an event is an order. Definitions cannot be forgotten.
 pub fn is_order(event: &Event) -> bool {
-    event.kind == FORGOTTEN && event.dot.stream != system_stream()
+    event.kind == FORGOTTEN && !is_permanent(event.dot.stream)
 }
 
 impl Order {

@@ -12,7 +12,7 @@ use uuid::Uuid;
 
 use super::request::{give, left_of};
 use super::{Keep, Log, LogMut, NewEvent, Order, Record, Request, is_order, only_key, originals_of, requests};
-use crate::sync::filter::system_stream;
+use crate::sync::filter::{is_permanent, system_stream};
 use crate::{Dot, Event, SiteId, as_text};
 
 /// Type of recalls.
@@ -82,7 +82,7 @@ impl Recall {
         let read = |event: &Event| {
             let recall: Recall = serde_json::from_str(&event.data).ok()?;
             let stream = recall.order.stream;
-            let is_valid = stream != system_stream()
+            let is_valid = !is_permanent(stream)
                 && recall.dots.iter().all(|dot| dot.stream == stream)
                 && recall.keep.iter().map(|path| path.len() + 4).sum::<usize>() <= KEEP_BYTES_MAX;
             (event.kind == RECALLED && is_valid).then_some((event.dot, recall))

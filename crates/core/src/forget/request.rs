@@ -11,7 +11,7 @@ use super::{
 };
 use crate::fold::{REVERTED, revert_id, reverts_of};
 use crate::limits::KEY_BYTES_MAX;
-use crate::sync::filter::system_stream;
+use crate::sync::filter::is_permanent;
 use crate::tracked::{CARRIED, Carried, Cut, LATE};
 use crate::{Event, Json, StreamId};
 
@@ -181,7 +181,7 @@ impl Orders {
         first: Uuid,
         now_ms: u64,
     ) -> Result<Orders, L::Error> {
-        if stream == system_stream() {
+        if is_permanent(stream) {
             return Err(ForgetError::Definitions.into());
         }
         let mut earlier = requests(log.records()?);

@@ -79,6 +79,8 @@ checks! {
     Retention = "retention",
     /// Large transfers.
     Transfers = "transfers",
+    /// The steps of a schema that travels, at this site and at its followers.
+    Migrations = "migrations",
 }
 
 impl Check {
@@ -93,7 +95,7 @@ impl Check {
         !matches!(
             self,
             Version | Lanes | Restore | Triggers | Views | Durability | Adoption | ForeignKeys | Standing | Tables
-        ) && self != Check::Conflicts
+        ) && !matches!(self, Check::Conflicts | Check::Migrations)
     }
 
     /// Returns true if the check is about the exchange of events, in which a standby takes no part.

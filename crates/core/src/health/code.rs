@@ -128,6 +128,12 @@ codes! {
     RangeFilling = "range_filling", "A range of numbers is running out";
     HomeUnknown = "home_unknown", "The home of a table is not known";
 
+    // A schema that travels.
+    StepFailed = "step_failed", "A step of the schema cannot run";
+    StepWaiting = "step_waiting", "The site waits for its schema";
+    SchemaDiffers = "schema_differs", "Tables differ from those of the schema's author";
+    FollowerStuck = "follower_stuck", "Another site does not keep up with the schema";
+
     // Conflicts that an application must know of.
     Overlaps = "overlaps", "Transactions of two sites have overlapped";
     KeyGivenTwice = "key_given_twice", "A key was given to two rows";
@@ -202,6 +208,7 @@ impl Code {
         let is_of_link =
             matches!(self, PeerPaused | PeerUnreachable | PeerSilent | PeerRefusal | PeerBehind | PeerUnknown);
         is_of_link
+            || self == Code::FollowerStuck
             || matches!(self, SiteCutOff | SiteCritical | PeerClockSkewed | PeerTimeUnknown | Code::EventsUnreceived)
     }
 

@@ -11,7 +11,7 @@ use super::RetainedLog;
 use crate::forget::{DAY_MS, Log, NewEvent};
 use crate::members::Members;
 use crate::restamp::duration_text;
-use crate::sync::filter::{SYSTEM_STREAM, system_stream};
+use crate::sync::filter::{is_permanent, system_stream};
 use crate::tracked::TABLE_TRACKED;
 use crate::{Event, Hlc, SiteId, StreamId, as_text};
 
@@ -245,7 +245,8 @@ impl Settings {
         }
         let entry = |event: Event| {
             let setting: Setting = serde_json::from_str(&event.data).ok().filter(|_| event.kind == RETENTION_SET)?;
-            let is_valid = setting.stream != SYSTEM_STREAM && setting.keep_ms.is_none_or(|ms| KEEP_MS.contains(&ms));
+            let is_valid = !is_permanent(StreamId::of_name(&setting.stream))
+                && setting.keep_ms.is_none_or(|ms| KEEP_MS.contains(&ms));
             is_valid.then(|| ((event.dot.site, setting.stream.clone()), (setting, event)))
         };
         let mut all = BTreeMap::<_, (Setting, Event)>::new();
@@ -336,7 +337,7 @@ impl Settings {
         setting: &Setting,
     ) -> Result<Option<RetentionError>, L::Error> {
         Ok(Some(match (setting.keep_ms, setting.keeper.clone()) {
-            _ if setting.stream == SYSTEM_STREAM => RetentionError::Definitions,
+            _ if is_permanent(StreamId::of_name(&setting.stream)) => RetentionError::Definitions,
             (None, None) => return Ok(None),
             (keep_ms, _) if !keep_ms.is_some_and(|ms| KEEP_MS.contains(&ms)) => RetentionError::Keep,
             _ if self.closing(members, &setting.stream).is_none() && is_tracked(log, &setting.stream)? => {

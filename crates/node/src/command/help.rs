@@ -12,7 +12,7 @@ use crate::command::Arguments;
 /// Headings, each with the names of its commands.
 const GROUPS: &[(&str, &[&str])] = &[
     ("Write and read events", &["init", "stream", "event", "append", "read", "tail", "consume", "revert", "view"]),
-    ("Exchange events with other sites", &["invite", "join", "sync", "run", "peer", "bundle", "table"]),
+    ("Exchange events with other sites", &["invite", "join", "sync", "run", "peer", "bundle", "table", "schema"]),
     ("Manage sites and keys", &["sites", "key", "grant", "revoke", "revoked", "retire"]),
     ("Erase data", &["forget", "forgotten", "acknowledge"]),
     ("Monitor", &["status", "health", "web", "pending", "parked"]),

@@ -2,17 +2,19 @@
 
 use std::time::Duration;
 
+use gundb_core::sync::filter::SCHEMA_STREAM;
 use qrcodegen::{QrCode, QrCodeEcc};
 use serde_json::json;
 
 use crate::command::expect::{expect, parse_interval};
 use crate::command::forget::parse_duration;
 use crate::command::peers::file;
-use crate::command::{Context, warn};
+use crate::command::{Context, table, warn};
 use crate::error::Result;
 use crate::peers::invite::{InviteOptions, invite};
 use crate::peers::peer;
 use crate::site::postgres::connection::{Connection, Value};
+use crate::site::postgres::dump;
 
 /// Modules of white around a QR code, which readers need.
 const QUIET_ZONE: i32 = 4;
@@ -43,13 +45,23 @@ pub struct Invite {
     /// Revoke the device that has this name now
     #[arg(long)]
     replace: bool,
+    /// Also send a dump of this database's schema, for gundb join --owner. Needs pg_dump
+    #[arg(long)]
+    schema: bool,
+    /// Objects to leave out of that dump, by name
+    #[arg(long, value_delimiter = ',', value_name = "NAMES", requires = "schema")]
+    schema_skip: Vec<String>,
     /// Print a QR code too, although the output is not a terminal
     #[arg(long)]
     qr: bool,
 }
 
 impl Invite {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub fn run(mut self, context: &mut Context) -> Result<()> {
+        if self.schema {
+            dump::publish(&table::connect(context)?, context.url().unwrap_or_default(), &self.schema_skip)?;
+            self.pull.iter_mut().for_each(|patterns| patterns.push(SCHEMA_STREAM.to_owned()));
+        }
         let (code, warnings) = match context.url() {
             Some(url) => self.at_database(url)?,
             None => self.at_edge(context)?,

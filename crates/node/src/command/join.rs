@@ -10,8 +10,8 @@ use serde_json::json;
 
 use crate::command::progress::{transfers_of_database, with_transfers};
 use crate::command::retention::{parse_stream_and_keep, warn_of_short_keep};
-use crate::command::{Context, gateway};
-use crate::error::Result;
+use crate::command::{Context, gateway, schema};
+use crate::error::{Error, Kind, Result};
 use crate::peers::error::CommandError;
 use crate::peers::gateway::daemon::GatewayError;
 use crate::peers::join::{JoinOptions, Request};
@@ -33,6 +33,13 @@ pub struct Join {
     /// Keep only the recent events of a stream, such as readings=7d; the inviting site keeps the rest. Can be repeated
     #[arg(long, value_name = "STREAM=AGE", value_parser = parse_stream_and_keep)]
     keep: Vec<(String, Duration)>,
+    /// Take the tables and rows of the inviting site into this empty database. Its SQL runs as this role, which is
+    /// created if it does not exist
+    #[arg(long, value_name = "ROLE")]
+    owner: Option<String>,
+    /// Also run all later migrations of that site
+    #[arg(long, requires = "owner")]
+    follow: bool,
     /// Maximum seconds for the first exchange
     #[arg(long, default_value_t = 60, value_name = "SECONDS")]
     timeout: u64,
@@ -44,6 +51,10 @@ impl Join {
         let (address, keep) = (self.address.clone(), self.keep.clone());
         let options = JoinOptions { address, keep, timeout: self.timeout(), store: context.options };
         let request = Request::new(&text, &options)?;
+        if self.owner.is_some() && (context.url().is_none() || request.invite().is_none()) {
+            return Err(Error::new(Kind::Usage, "--owner needs a database, and a code from gundb invite")
+                .hint("Give the URL of the database with --store."));
+        }
         let outcome = match context.url() {
             Some(url) => with_transfers(
                 context.out.is_json(),
@@ -58,7 +69,12 @@ impl Join {
             let done = if matches!(request.code, Code::Recovery(..)) { "restored" } else { "changed" };
             return context.out.tell(json!({ "done": done }), format!("this site's key is {done}"));
         };
-        let said = outcome.map_or_else(|| "its request goes with the next exchange".to_owned(), |outcome| outcome.said);
+        let has_exchanged = outcome.is_some();
+        let mut said =
+            outcome.map_or_else(|| "its request goes with the next exchange".to_owned(), |outcome| outcome.said);
+        if let Some(url) = context.url().filter(|_| self.owner.is_some() && has_exchanged) {
+            said = format!("{said}; {}", self.take_schema(context, url, &request)?);
+        }
         let document = json!({ "name": name, "peer": inviter_name, "done": said });
         context.out.tell(document, format!("{name} joins {inviter_name}: {said}"))
     }
@@ -70,14 +86,40 @@ impl Join {
         peer.map(|(_, address)| peer::prepare_here(address)).transpose()?;
         // The worker must not see the peer without the retentions.
         connection.begin()?;
+        let is_role_new = self.owner.as_deref().map(|owner| schema::prepare(&connection, owner)).transpose()?;
         connection
             .row("SELECT gundb.join($1, $2)", &[Value::Text(&code.reveal()), Value::Maybe(self.address.as_deref())])?;
         retentions.iter().try_for_each(|new| connection.set_retention(new).map(drop))?;
+        if let Some((owner, invite)) = self.owner.as_deref().zip(request.invite()) {
+            let values =
+                [Value::Text(&invite.inviter_name), Value::Text(owner), Value::Maybe((!self.follow).then_some("0"))];
+            connection.row("SELECT gundb.follow_schema($1, $2, $3::int)", &values)?;
+        }
         connection.commit()?;
+        if let Some(owner) = self.owner.as_deref().filter(|_| is_role_new == Some(true)) {
+            context.warn(&format!(
+                "role {owner} is new, and has no password; set one for the application with \\password in psql"
+            ));
+        }
         if peer.is_none() {
             connection.warnings().iter().for_each(|warning| context.warn(warning));
         }
-        let Some((Invite { inviter_name: name, .. }, address)) = peer else { return Ok(None) };
+        self.exchange(&connection, url, request)
+    }
+
+    /// Waits for the tables, and asks for the keys of their sequences. Returns a line about them.
+    fn take_schema(&self, context: &Context, url: &str, request: &Request<'_>) -> Result<String> {
+        let connection = Connection::dial(url, None)?;
+        let said = schema::await_tables(context, &connection, self.timeout())?;
+        self.exchange(&connection, url, request)?;
+        let is_live = request.address().is_some_and(|address| address.starts_with("postgres"));
+        schema::await_keys(context, &connection, if is_live { self.timeout() } else { Duration::ZERO }).map(|()| said)
+    }
+
+    fn exchange(&self, connection: &Connection, url: &str, request: &Request<'_>) -> Result<Option<Outcome>> {
+        let Some((Invite { inviter_name: name, .. }, address)) = request.invite().zip(request.address()) else {
+            return Ok(None);
+        };
         if !address.starts_with("postgres") {
             let (mut outcome, names) = (None, [name.clone()]);
             match gateway::sync_once(url, Edge::limits(), &names, self.timeout(), |one| outcome = Some(one.clone())) {

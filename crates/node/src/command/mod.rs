@@ -37,6 +37,7 @@ mod retention;
 mod revert;
 mod rows;
 pub mod run;
+mod schema;
 mod self_check;
 mod status;
 mod stream;
@@ -119,6 +120,9 @@ enum Command {
     /// Share the tables of an application by a profile, or get advice on their options
     #[command(subcommand)]
     Table(table::Table),
+    /// Send the schema of a database, and its migrations, to other sites
+    #[command(subcommand)]
+    Schema(schema::Schema),
     /// Export, import, inspect and verify bundles
     #[command(subcommand)]
     Bundle(bundle::Bundle),
@@ -242,6 +246,7 @@ fn run(context: &mut Context, command: Command) -> Result<()> {
         Command::Digest(command) => command.run(context),
         Command::Compare(command) => command.run(context),
         Command::Verify(command) => command.run(context),
+        Command::Schema(command) => command.run(context),
         Command::SelfCheck(command) => command.run(context),
         Command::Compact(command) => command.run(context),
         Command::Pending(command) => command.run(context),

@@ -40,18 +40,25 @@ pub struct Share {
     theirs: bool,
 }
 
+/// Connects to the store, which must be a database.
+pub(super) fn connect(context: &Context) -> Result<Connection> {
+    let Some(url) = context.url() else {
+        let hint = "Give the URL of a PostgreSQL site with --store.";
+        return Err(Error::new(Kind::Invalid, "an edge node has no tables").hint(hint));
+    };
+    let connection = Connection::dial(url, None)?;
+    if connection.value("SELECT (pg_catalog.to_regproc('gundb.table_options') IS NULL)::text", &[])? {
+        let message = format!("database {} lacks gundb 0.5.0 or later", connection.database());
+        return Err(
+            Error::new(Kind::NotFound, message).hint("Run CREATE EXTENSION gundb, or ALTER EXTENSION gundb UPDATE.")
+        );
+    }
+    Ok(connection)
+}
+
 impl Table {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let Some(url) = context.url() else {
-            let hint = "Give the URL of a PostgreSQL site with --store.";
-            return Err(Error::new(Kind::Invalid, "an edge node has no tables").hint(hint));
-        };
-        let connection = Connection::dial(url, None)?;
-        if connection.value("SELECT (pg_catalog.to_regproc('gundb.table_options') IS NULL)::text", &[])? {
-            let message = format!("database {} lacks gundb 0.5.0 or later", connection.database());
-            return Err(Error::new(Kind::NotFound, message)
-                .hint("Run CREATE EXTENSION gundb, or ALTER EXTENSION gundb UPDATE."));
-        }
+        let connection = connect(context)?;
         match self {
             Table::Share(share) => share.run(context, &connection),
             Table::Advise { schema } => {

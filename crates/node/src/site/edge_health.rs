@@ -118,6 +118,7 @@ pub fn run(edge: &Edge, check: Check, peers: &Peers, now_ms: u64) -> Result<Find
         | Check::ForeignKeys
         | Check::Standing
         | Check::Tables
+        | Check::Migrations
         | Check::Conflicts => Finding::of_one(check, Problem::failed("an edge node does not have this check", None)),
     })
 }

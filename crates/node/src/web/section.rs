@@ -23,9 +23,9 @@ impl Section {
     /// Returns the section whose page has the details of a health check.
     pub fn of_check(check: &str) -> Section {
         match Check::named(check) {
-            Some(Check::Tables | Check::Conflicts | Check::SelfCheck | Check::Rebuild | Check::Views) => {
-                Section::Tables
-            }
+            Some(
+                Check::Tables | Check::Migrations | Check::Conflicts | Check::SelfCheck | Check::Rebuild | Check::Views,
+            ) => Section::Tables,
             Some(Check::Consumers) => Section::Consumers,
             Some(Check::Forgotten) => Section::Forgetting,
             Some(Check::Keys) => Section::Devices,

@@ -8,6 +8,7 @@
 //! | `author` | this site's note about the signatures of one site |
 //! | `policy` | the keys that count, and whether signatures are required |
 //! | `announcement` | the part of a hello that concerns signatures |
+//! | [`steps`] | the signature that lets SQL of a site run at its followers |
 //! | `health` | findings for the health check `keys` |
 
 mod announcement;
@@ -16,6 +17,7 @@ mod declaration;
 pub(crate) mod health;
 pub(crate) mod policy;
 mod proof;
+pub mod steps;
 
 pub use announcement::Announcement;
 pub use author::{Author, Gap};

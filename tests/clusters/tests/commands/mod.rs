@@ -6,6 +6,7 @@ mod browser;
 mod console;
 mod console_warnings;
 mod files;
+mod following;
 mod kept;
 mod postgres;
 mod retention;

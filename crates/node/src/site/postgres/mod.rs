@@ -24,6 +24,7 @@ mod admin;
 pub(super) mod bundles;
 pub mod connection;
 pub mod consumers;
+pub(crate) mod dump;
 mod events;
 mod fault;
 mod figures;

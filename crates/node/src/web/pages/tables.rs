@@ -85,6 +85,7 @@ fn sections(
             }))
         }
         @if !with_rows.is_empty() { (self_check(viewer)) }
+        (migrations(viewer))
     })
 }
 
@@ -304,6 +305,16 @@ fn key_blocks(all: &[KeyBlock], query: &str) -> Markup {
                 (table(&columns, paging.entries(all).iter().map(row)))
                 (paging.links())
             }
+        }
+    }
+}
+
+/// Shows which site is at which step, if the schema travels.
+fn migrations(viewer: &Viewer) -> Markup {
+    let finding = viewer.overview().check(Check::Migrations).filter(|_| !viewer.age.is_old());
+    html! {
+        @if let Some((finding, step)) = finding.and_then(|it| Some((it, it.figures.get("step")?))) {
+            div.card.settings { (setting(&format!("Schema: step {step}"), &finding.message, html! {})) }
         }
     }
 }

@@ -1,0 +1,146 @@
+//! `gundb schema`, and `--owner` of `gundb join`
+
+use std::io::{Write, stderr};
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+use serde_json::json;
+
+use crate::command::Context;
+use crate::command::table::connect;
+use crate::command::text::text_of;
+use crate::error::{Error, Kind, Result};
+use crate::site::postgres::connection::{Connection, Record, Value, quoted};
+use crate::site::postgres::dump;
+
+#[derive(Debug, clap::Subcommand)]
+pub enum Schema {
+    /// Show the step at which each site is, and why one fails
+    Status,
+    /// Run a script here, and at all sites that follow this one
+    Migrate {
+        /// File with the SQL; - is standard input
+        file: PathBuf,
+        /// Run it only at the sites that have not done this step, in its place
+        #[arg(long, value_name = "STEP")]
+        replaces: Option<u32>,
+    },
+    /// Send a new dump to sites without tables, as gundb invite --schema does
+    Publish {
+        /// Objects to leave out, by name
+        #[arg(long, value_delimiter = ',', value_name = "NAMES")]
+        skip: Vec<String>,
+    },
+}
+
+impl Schema {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let connection = connect(context)?;
+        match self {
+            Schema::Status => {
+                let statement =
+                    "SELECT site, follows, step::text, state, pg_catalog.date_trunc('second', as_of)::text, problem
+                                   FROM gundb.schema_status";
+                let cell =
+                    |row: &Record, at| Ok(if at == 2 { json!(row.number(at)?) } else { json!(row.optional(at)?) });
+                let rows = connection.rows(statement, &[])?;
+                let rows =
+                    rows.iter().map(|row| (0..6).map(|at| cell(row, at)).collect()).collect::<Result<Vec<_>>>()?;
+                context.out.table(&["site", "follows", "step", "state", "as_of", "problem"], &rows)
+            }
+            Schema::Migrate { file, replaces } => {
+                let script = text_of(&file)?;
+                let replaced = replaces.map(|step| step.to_string());
+                let values = [Value::Text(&script), Value::Maybe(replaced.as_deref())];
+                let step: u32 = connection.transaction(|| {
+                    // The script means what it would in psql.
+                    connection.run("SET LOCAL TimeZone TO DEFAULT; SET LOCAL DateStyle TO DEFAULT")?;
+                    connection.value("SELECT gundb.migrate($1, $2::int)::text", &values)
+                })?;
+                connection.warnings().iter().for_each(|warning| context.warn(warning));
+                let done = if replaces.is_some() { "is replaced" } else { "has run here" };
+                context.out.tell(
+                    json!({ "step": step }),
+                    format!("step {step} {done}; gundb schema status shows the other sites"),
+                )
+            }
+            Schema::Publish { skip } => {
+                let is_new = dump::publish(&connection, context.url().unwrap_or_default(), &skip)?;
+                let said = if is_new { "the dump is on its way" } else { "the last dump is up to date" };
+                context.out.tell(json!({ "is_new": is_new }), said)
+            }
+        }
+    }
+}
+
+/// Gives a database the extension, and a role that can create the tables. Returns true if that role is new.
+pub(super) fn prepare(connection: &Connection, owner: &str) -> Result<bool> {
+    let is_new =
+        connection.rows("SELECT FROM pg_catalog.pg_roles WHERE rolname = $1", &[Value::Text(owner)])?.is_empty();
+    let role = quoted(owner);
+    let database = quoted(&connection.value::<String>("SELECT pg_catalog.current_database()::text", &[])?);
+    if is_new {
+        connection.run(&format!("CREATE ROLE {role} LOGIN"))?;
+    }
+    connection.run(&format!(
+        "SET LOCAL gundb.share_ddl = off; CREATE EXTENSION IF NOT EXISTS gundb;
+         GRANT CONNECT, CREATE ON DATABASE {database} TO {role}"
+    ))?;
+    if connection.value("SELECT (pg_catalog.to_regnamespace('public') IS NOT NULL)::text", &[])? {
+        connection.run(&format!("GRANT ALL ON SCHEMA public TO {role}"))?;
+    }
+    if connection.value::<String>("SELECT pg_catalog.current_setting('gundb.stream_owner')", &[])?.is_empty() {
+        connection.run(&format!("ALTER DATABASE {database} SET gundb.stream_owner = {role}"))?;
+    }
+    Ok(is_new)
+}
+
+/// Waits until a database has its tables and rows, for as long as it makes progress. Returns a line about them.
+pub(super) fn await_tables(context: &Context, connection: &Connection, patience: Duration) -> Result<String> {
+    let statement = "
+        SELECT state, problem, (SELECT pg_catalog.max(pg_catalog.substr(query, 8)) FROM pg_catalog.pg_stat_activity
+                                 WHERE datname = pg_catalog.current_database() AND backend_type = 'gundb migration')
+          FROM gundb.schema_status WHERE is_local";
+    let mut last_progress = Instant::now();
+    loop {
+        let row = connection.row(statement, &[])?;
+        match (row.text(0)?, row.optional(2)?) {
+            ("waiting", Some(activity)) if row.optional(1)?.is_none() => {
+                last_progress = Instant::now();
+                if !context.out.is_json() && !activity.is_empty() {
+                    let _ = writeln!(stderr(), "{activity}");
+                }
+            }
+            ("waiting", _) if last_progress.elapsed() < patience => {}
+            ("waiting" | "failed", _) => {
+                let health = connection.row("SELECT message, what_to_do FROM gundb.check_health('migrations')", &[])?;
+                let error = Error::new(
+                    Kind::Differs,
+                    format!("the site has joined, but lacks the schema. {}", health.text(0)?),
+                );
+                return Err(health.optional(1)?.into_iter().fold(error, Error::hint));
+            }
+            _ => break,
+        }
+        connection.await_news()?;
+    }
+    let skipped = "SELECT 'skipped, with all like it: ' || pg_catalog.jsonb_array_elements_text(value->'skipped')
+                     FROM gundb.schema_note WHERE name = 'progress'";
+    connection.each(skipped, &[], |row| row.text(0).map(|line| context.warn(line)))?;
+    let counts = "SELECT pg_catalog.format('%s of %s shared tables have their rows', pg_catalog.count(begun_at), pg_catalog.count(*))
+                    FROM gundb.tracked_table";
+    connection.value(counts, &[])
+}
+
+/// Waits for the keys of sequences, and warns if some have none by then.
+pub(super) fn await_keys(context: &Context, connection: &Connection, patience: Duration) -> Result<()> {
+    let begun = Instant::now();
+    while !connection.rows("SELECT FROM gundb.key_block WHERE coalesce(keys_left, 0) = 0 LIMIT 1", &[])?.is_empty() {
+        if begun.elapsed() >= patience {
+            context.warn("sequences give no keys until the other site has answered; by stick, that takes one more trip there and back");
+            break;
+        }
+        connection.await_news()?;
+    }
+    Ok(())
+}

@@ -1,0 +1,79 @@
+//! The events of the stream `gundb_schema`, and the reports of sites about them.
+
+use crate::catalog::tracked_schemas::select;
+use crate::catalog::{self, QualifiedName, StreamKind};
+use crate::error::Result;
+use crate::pg::spi::{self, Mode, Row, arg, as_owner, as_table_owner};
+use gundb_core::forget::HASH;
+use gundb_core::migration::SCHEMA_REPORTED;
+use gundb_core::sync::filter::SCHEMA_STREAM;
+use gundb_core::{Clock, Hlc, SiteId, StreamId};
+use pgrx::pg_sys::Oid;
+use uuid::Uuid;
+
+/// Type of the events that have a step.
+pub const STEP_MADE: &str = "StepMade";
+
+/// An event as it is stored, before its signature is verified. Both texts are empty if it is shortened.
+pub struct SignedHead {
+    pub site: SiteId,
+    pub head: String,
+    pub signature: String,
+}
+
+pub fn schema_stream() -> Result<Option<Oid>> {
+    Ok(catalog::current_streams()?.by_id(StreamId::of_name(SCHEMA_STREAM)).map(|stream| stream.table))
+}
+
+pub fn signed_heads() -> Result<Vec<SignedHead>> {
+    read("site, meta->>'head', meta->>'signature', meta ? $1", "true", &[HASH], |row| {
+        let text = |column| row.text(column).filter(|_| row.bool(4) == Some(false)).unwrap_or_default();
+        Some(SignedHead { site: SiteId(Uuid::from_bytes(row.uuid(1)?)), head: text(2), signature: text(3) })
+    })
+}
+
+/// Returns the bodies of the whole events that claim to be the entry with this id.
+pub fn bodies_of_entry(id: Uuid) -> Result<Vec<String>> {
+    read("data->>'body'", "id = $1::uuid AND NOT meta ? $2", &[&id.to_string(), HASH], |row| row.text(1))
+}
+
+fn read<T>(columns: &str, condition: &str, texts: &[&str], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
+    let Some(table) = schema_stream()? else { return Ok(Vec::new()) };
+    let statement = format!("SELECT {columns} FROM ONLY {} WHERE {condition}", catalog::table_label(table)?);
+    as_table_owner(table, || select(&statement, &Vec::from_iter(texts.iter().map(|text| arg::text(text))), of_row))
+}
+
+/// Appends an entry. The stream's table is made like a history, which only the extension's owner may use.
+pub fn append_entry(kind: &str, id: Uuid, head: &str, signature: &str, body: &str) -> Result<()> {
+    let create = || {
+        catalog::ensure_tracked_schema()?;
+        let place = QualifiedName { schema: catalog::SCHEMA.to_owned(), table: SCHEMA_STREAM.to_owned() };
+        catalog::create_stream_table(SCHEMA_STREAM, &place, StreamKind::History)
+    };
+    if schema_stream()?.is_none() {
+        catalog::lock_streams()?;
+    }
+    let table = catalog::stream_table(SCHEMA_STREAM)?.map_or_else(|| as_owner(create), Ok)?;
+    spi::with_latest_snapshot(|| catalog::declare_stream(SCHEMA_STREAM, false))?;
+    let statement = format!(
+        "INSERT INTO {} (id, type, meta, data)
+         VALUES ($1::uuid, $2, jsonb_build_object('head', $3, 'signature', $4), jsonb_build_object('body', $5))",
+        spi::with_latest_snapshot(|| catalog::table_label(table))?
+    );
+    let args = [&id.to_string(), kind, head, signature, body].map(arg::text);
+    as_table_owner(table, || spi::connect(|spi| spi.run(&statement, &args, Mode::Write, 0).map(drop)))
+}
+
+/// Returns the stamp and the data of each site's last report.
+pub fn schema_reports() -> Result<Vec<(SiteId, Hlc, String)>> {
+    let statement = "SELECT DISTINCT ON (site) site, hlc, data::text FROM gundb.definition
+                      WHERE key = $1 AND type = $2 ORDER BY site, hlc DESC";
+    let report = |row: Row| Some((SiteId(Uuid::from_bytes(row.uuid(1)?)), row.hlc(2)?, row.text(3)?));
+    let all = |_| as_owner(|| select(statement, &[SCHEMA_STREAM, SCHEMA_REPORTED].map(arg::text), report));
+    catalog::system_table()?.map_or(Ok(Vec::new()), all)
+}
+
+/// Returns the events that each peer is known to hold.
+pub fn clocks_of_peers() -> Result<Vec<Clock>> {
+    catalog::read_unlogged(|| select("SELECT holds FROM gundb.peer_state", &[], |row| row.clock(1).ok()?))
+}

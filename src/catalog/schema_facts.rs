@@ -1,0 +1,93 @@
+//! The application's objects, as the steps of a schema see them.
+
+use crate::catalog::tracked_schemas::{IS_PLAIN_TABLE, select};
+use crate::error::Result;
+use crate::pg::spi::arg;
+use crate::state::step::ShapedTable;
+use gundb_core::migration::Shapes;
+use pgrx::pg_sys::Oid;
+
+/// Condition on `pg_class c`: it belongs neither to PostgreSQL nor to an extension.
+pub(super) const IS_OF_APPLICATION: &str = "
+    c.relnamespace NOT IN (SELECT oid FROM pg_namespace WHERE nspname IN ('pg_catalog', 'information_schema', 'repack'))
+    AND NOT EXISTS (SELECT FROM pg_depend d WHERE d.classid = c.tableoid AND d.objid = c.oid AND d.deptype = 'e')";
+
+/// Returns all tables. Their shapes are the same on each version of PostgreSQL, and for any partitions.
+pub fn shaped_tables() -> Result<Vec<ShapedTable>> {
+    let statement = format!(
+        "SELECT c.oid, c.oid::regclass::text, ARRAY(
+                    SELECT format('column %s %s%s', a.attname, format_type(a.atttypid, a.atttypmod),
+                                  CASE WHEN a.attnotnull THEN ' NOT NULL' END)
+                      FROM pg_attribute a WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
+                     UNION ALL
+                    SELECT 'constraint ' || k.conname FROM pg_constraint k
+                     WHERE k.conrelid = c.oid AND k.contype <> 'n' AND k.conparentid = 0)
+           FROM pg_class c WHERE {IS_PLAIN_TABLE} AND {IS_OF_APPLICATION}"
+    );
+    select(&statement, &[], |row| {
+        let lines = row.text_array(3).filter(|lines| !lines.is_empty())?;
+        Some(ShapedTable { oid: row.oid(1)?, name: row.text(2)?, shape: lines.into_iter().collect() })
+    })
+}
+
+pub fn shapes() -> Result<Shapes> {
+    Ok(shaped_tables()?.into_iter().map(|table| (table.name, table.shape)).collect())
+}
+
+/// Returns the tables that other sessions have created or dropped between two looks: this transaction has no lock on
+/// them. That does not tell for other changes, since renaming a type or a schema locks no table.
+pub fn changed_by_others(before: &[ShapedTable], after: &[ShapedTable]) -> Result<Vec<Oid>> {
+    let statement = "SELECT oid FROM unnest($1) oid GROUP BY 1 HAVING count(*) = 1
+                     EXCEPT SELECT relation FROM pg_lock_status() WHERE pid = pg_backend_pid()";
+    let tables = before.iter().chain(after).map(|table| Some(table.oid.into()));
+    select(statement, &[arg::array(pgrx::pg_sys::OIDOID, tables)], |row| row.oid(1))
+}
+
+/// The facts that say whether DDL about a relation is shared.
+pub struct RelationFacts {
+    pub schema: String,
+    pub name: String,
+    pub is_sequence: bool,
+    /// True for a foreign table, or the index that a failed CREATE INDEX CONCURRENTLY has left.
+    pub is_only_here: bool,
+    /// True for the table of a stream or of a view, or an index on one.
+    pub is_of_gundb: bool,
+}
+
+pub fn relation_facts(relation: Oid) -> Result<Option<RelationFacts>> {
+    let statement = "
+        SELECT n.nspname::text, c.relname::text, c.relkind = 'S',
+               c.relkind = 'f' OR c.relkind = 'i' AND NOT i.indisvalid,
+               EXISTS (SELECT FROM pg_trigger t WHERE t.tgrelid = coalesce(i.indrelid, c.oid)
+                          AND t.tgfoid IN ('gundb.stamp'::regproc, 'gundb.guard_view'::regproc))
+          FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace LEFT JOIN pg_index i ON i.indexrelid = c.oid
+         WHERE c.oid = $1";
+    let mut found = select(statement, &[arg::oid(relation)], |row| {
+        Some(RelationFacts {
+            schema: row.text(1)?,
+            name: row.text(2)?,
+            is_sequence: row.bool(3)?,
+            is_only_here: row.bool(4)?,
+            is_of_gundb: row.bool(5)?,
+        })
+    })?;
+    Ok(found.pop())
+}
+
+pub fn has_extension(name: &str) -> Result<bool> {
+    Ok(!select("SELECT FROM pg_extension WHERE extname = $1", &[arg::text(name)], |_| Some(()))?.is_empty())
+}
+
+/// Returns the caller's materialized views that have never been filled, in the order of their creation.
+pub fn empty_materialized_views() -> Result<Vec<String>> {
+    let statement = "SELECT c.oid::regclass::text FROM pg_class c
+                      WHERE c.relkind = 'm' AND NOT c.relispopulated AND pg_has_role(c.relowner, 'USAGE') ORDER BY c.oid";
+    select(statement, &[], |row| row.text(1))
+}
+
+/// Lets the tables of a schema join, or begins them if this site does that. Returns the refusals.
+pub fn track_whole_schema(schema: &str) -> Result<Vec<String>> {
+    let statement = "SELECT format('table %s is not shared: %s', \"table\", why)
+                       FROM gundb.track_schema($1, begins => false) WHERE result = 'refused'";
+    select(statement, &[arg::text(schema)], |row| row.text(1))
+}

@@ -1,0 +1,55 @@
+//! The tables in which frameworks list the migrations that have run.
+
+use crate::catalog::schema_facts::IS_OF_APPLICATION;
+use crate::catalog::tracked_schemas::{IS_PLAIN_TABLE, select};
+use crate::catalog::{is_tracked, quote_literal};
+use crate::error::Result;
+use crate::pg::guc::GucGuard;
+use crate::pg::spi::{self, Mode, arg, as_table_owner};
+use pgrx::pg_sys::Oid;
+use std::collections::BTreeMap;
+
+/// Condition on `pg_class c`. The lock that a framework holds while it migrates must not travel.
+const IS_LIST: &str = "
+    c.relname NOT LIKE '%lock' AND gundb.why_local(c.relname, ARRAY(
+        SELECT a.attname::text FROM pg_attribute a WHERE a.attrelid = c.oid)) = gundb.why_local('django_migrations')";
+
+pub fn is_migration_list(table: Oid) -> Result<bool> {
+    let statement = format!("SELECT FROM pg_class c WHERE c.oid = $1 AND {IS_LIST}");
+    Ok(!select(&statement, &[arg::oid(table)], |_| Some(()))?.is_empty())
+}
+
+/// Returns the rows of the caller's lists as JSON, by the names of their tables.
+pub fn migration_lists() -> Result<BTreeMap<String, String>> {
+    let statement = format!(
+        "SELECT c.oid, c.oid::regclass::text FROM pg_class c
+          WHERE {IS_PLAIN_TABLE} AND {IS_OF_APPLICATION} AND pg_has_role(c.relowner, 'USAGE') AND {IS_LIST}"
+    );
+    let _zone = GucGuard::new(c"TimeZone", c"UTC");
+    let mut lists = BTreeMap::new();
+    for (table, label) in select(&statement, &[], |row| row.oid(1).zip(row.text(2)))? {
+        if !is_tracked(table)? {
+            let rows = format!("SELECT coalesce(jsonb_agg(t.* ORDER BY to_jsonb(t.*)), '[]')::text FROM {label} t");
+            let rows = as_table_owner(table, || select(&rows, &[], |row| row.text(1)))?.pop();
+            lists.extend(rows.map(|rows| (label, rows)));
+        }
+    }
+    Ok(lists)
+}
+
+/// Gives a list these rows, with the caller's rights. Does nothing if this site lacks the table.
+pub fn replace_migration_list(name: &str, rows: &str) -> Result<()> {
+    let Some(label) = select("SELECT to_regclass($1)::text", &[arg::text(name)], |row| row.text(1))?.pop() else {
+        return Ok(());
+    };
+    let sequences = "SELECT format('SELECT setval(%L, max(%I)) FROM %s', s, a.attname, $1)
+                       FROM pg_attribute a, pg_get_serial_sequence($1, a.attname) s
+                      WHERE a.attrelid = $1::regclass AND a.attnum > 0 AND NOT a.attisdropped AND s IS NOT NULL";
+    let mut statements = vec![format!(
+        "DELETE FROM {label};
+         INSERT INTO {label} OVERRIDING SYSTEM VALUE SELECT * FROM jsonb_populate_recordset(NULL::{label}, {})",
+        quote_literal(rows)
+    )];
+    statements.extend(select(sequences, &[arg::text(&label)], |row| row.text(1))?);
+    spi::connect(|spi| statements.iter().try_for_each(|statement| spi.run_once(statement, Mode::Write).map(drop)))
+}

@@ -1,0 +1,141 @@
+//! The notes in `gundb.schema_note`: whom this site follows, and how far it has got.
+
+use crate::catalog::own_table;
+use crate::catalog::tracked_schemas::select;
+use crate::error::{Result, internal};
+use crate::pg::spi::{arg, as_owner};
+use gundb_core::migration::Position;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// Returns false until the extension is updated to 0.5.0.
+pub fn has_schema_notes() -> Result<bool> {
+    Ok(own_table("schema_note")?.is_some())
+}
+
+/// A value of which a site has at most one. It is read and written as of now.
+pub trait SchemaNote: Serialize + DeserializeOwned {
+    const NAME: &str;
+
+    fn read() -> Result<Option<Self>> {
+        if !has_schema_notes()? {
+            return Ok(None);
+        }
+        let text = run("SELECT value::text FROM gundb.schema_note WHERE name = $1", &[Self::NAME])?;
+        let damaged = |why| internal(format!("gundb.schema_note holds a damaged row: {why}"));
+        text.map(|text| serde_json::from_str(&text).map_err(damaged)).transpose()
+    }
+
+    fn write(&self) -> Result<()> {
+        let statement = "INSERT INTO gundb.schema_note VALUES ($1, $2::jsonb)
+                         ON CONFLICT (name) DO UPDATE SET value = excluded.value RETURNING name";
+        run(statement, &[Self::NAME, &to_json(self)?]).map(drop)
+    }
+
+    fn delete() -> Result<()> {
+        run("DELETE FROM gundb.schema_note WHERE name = $1 RETURNING name", &[Self::NAME]).map(drop)
+    }
+}
+
+fn run(statement: &str, texts: &[&str]) -> Result<Option<String>> {
+    let args = Vec::from_iter(texts.iter().map(|text| arg::text(text)));
+    Ok(as_owner(|| select(statement, &args, |row| row.text(1)))?.pop())
+}
+
+pub fn to_json(value: &impl Serialize) -> Result<String> {
+    serde_json::to_string(value).map_err(|why| internal(why.to_string()))
+}
+
+/// The arguments of `follow_schema`.
+#[derive(Serialize, Deserialize, Clone)]
+pub struct Following {
+    pub name: String,
+    /// None until the peer of that name has answered.
+    pub author: Option<Uuid>,
+    pub owner: String,
+    pub until: Option<u32>,
+}
+
+impl SchemaNote for Following {
+    const NAME: &str = "following";
+}
+
+/// The steps that this site has done. It is written in the transaction of each.
+#[derive(Serialize, Deserialize, Clone, Default)]
+pub struct SchemaProgress {
+    pub position: Position,
+    /// Number of the last step that the site had when it began to follow.
+    pub start: u32,
+    pub stage: SchemaStage,
+    /// The last statements that were left out, each with the reason.
+    pub skipped: Vec<String>,
+}
+
+#[derive(Serialize, Deserialize, Clone, Copy, Default, PartialEq, Eq)]
+#[serde(rename_all = "snake_case")]
+pub enum SchemaStage {
+    /// The tables are those of a dump, and get their rows after the steps that are held.
+    Loaded,
+    /// A step may have created tables.
+    Untracked,
+    #[default]
+    Tracked,
+}
+
+impl SchemaNote for SchemaProgress {
+    const NAME: &str = "progress";
+}
+
+/// The error of the last attempt to run an entry.
+#[derive(Serialize, Deserialize)]
+pub struct StepFailure {
+    /// Id of the entry; nil for tracking tables.
+    pub entry: Uuid,
+    /// The reason, which quotes no row and no script.
+    pub reason: String,
+    /// The beginning of the statement.
+    pub statement: Option<String>,
+    /// True if the cause is a lock, or the end of the process.
+    pub is_passing: bool,
+}
+
+impl SchemaNote for StepFailure {
+    const NAME: &str = "failure";
+}
+
+/// The mark that a step is outstanding.
+#[derive(Serialize, Deserialize, Clone, Copy, PartialEq, Eq)]
+pub struct OutstandingStep {
+    /// Time since which later events wait for the step; None if they do not.
+    pub blocks_since_ms: Option<u64>,
+}
+
+impl OutstandingStep {
+    const BLOCKS_MS: u64 = 600_000;
+
+    pub fn blocks(self, now_ms: u64) -> bool {
+        self.blocks_since_ms.is_some_and(|since_ms| since_ms.abs_diff(now_ms) < Self::BLOCKS_MS)
+    }
+
+    /// Changes the mark, unless a step has arrived since it was read.
+    pub fn replace(old: Option<Self>, new: Option<Self>) -> Result<()> {
+        let delete = "DELETE FROM gundb.schema_note WHERE name = $1 AND value = $2::jsonb RETURNING name";
+        let insert = "INSERT INTO gundb.schema_note VALUES ($1, $2::jsonb) ON CONFLICT DO NOTHING RETURNING name";
+        old.iter().try_for_each(|old| run(delete, &[Self::NAME, &to_json(old)?]).map(drop))?;
+        new.iter().try_for_each(|new| run(insert, &[Self::NAME, &to_json(new)?]).map(drop))
+    }
+}
+
+impl SchemaNote for OutstandingStep {
+    const NAME: &str = "outstanding";
+}
+
+/// The hashes of the frameworks' lists of migrations, as this site's steps have last sent them.
+#[derive(Serialize, Deserialize, Default)]
+pub struct SentLists(pub BTreeMap<String, Uuid>);
+
+impl SchemaNote for SentLists {
+    const NAME: &str = "lists";
+}

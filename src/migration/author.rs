@@ -1,0 +1,183 @@
+//! `migrate`, `publish_schema`, and the step that a transaction appends when it commits.
+//!
+//! Must hold: entries are appended under one lock, which lasts until the commit. So steps are numbered in commit order.
+
+use crate::catalog::{self, SchemaNote, SentLists};
+use crate::error::{Error, Result, state};
+use crate::migration::entries::Body;
+use crate::migration::plan::{Plan, starting_at};
+use crate::migration::role::{self, Role};
+use crate::migration::script;
+use crate::pg::call::ret;
+use crate::pg::{boundary, spi, wal};
+use crate::sql_function;
+use crate::state::step::{Draft, Part, ShapedTable};
+use crate::state::transaction;
+use gundb_core::migration::{Entry, Kind, Next, TableChange, hash};
+use pgrx::pg_sys::{Datum, Oid};
+use std::cell::RefCell;
+use std::collections::{BTreeMap, HashSet};
+
+sql_function! {
+    /// `migrate(script, replaces)`
+    fn gundb_migrate(call) {
+        let plan = lock_as_author("migrate")?;
+        let part = script::parse(call.required(call.text(0), "script")?)?;
+        if let Some(number) = call.int4(1) {
+            return replace(&plan, number, part).map(|()| Datum::from(number));
+        }
+        if part.statements.is_empty() {
+            return Err(Error::new(state::INVALID_PARAMETER, "the script has no statement").into());
+        }
+        require_all_steps(&plan)?;
+        begin_step()?;
+        let tables = catalog::shapes()?;
+        script::run(&part, script::execute)?;
+        add_to_step(part);
+        if catalog::shapes()?.keys().any(|name| !tables.contains_key(name)) {
+            track_new_tables()?;
+        }
+        Ok(Datum::from(plan.position().number + 1))
+    }
+}
+
+sql_function! {
+    /// `publish_schema(dump, step)`
+    fn gundb_publish_schema(call) {
+        let plan = lock_as_author("publish a dump")?;
+        require_all_steps(&plan)?;
+        if u32::try_from(call.required(call.int4(1), "step")?) != Ok(plan.position().number) {
+            return Err(Error::new(state::SERIALIZATION, "a step was made since the dump began").hint("Dump again.").into());
+        }
+        let parts = vec![script::parse(call.required(call.text(0), "dump")?)?];
+        let body = Body { parts, lists: catalog::migration_lists()? };
+        let new = (plan.position(), hash(&catalog::to_json(&body)?));
+        if plan.steps(plan.role.own).dump(u32::MAX).is_some_and(|last| (last.position(), last.head.body) == new) {
+            return Ok(ret::bool(false));
+        }
+        let tables = catalog::shapes()?.into_keys().map(|name| (name, TableChange::default())).collect();
+        starting_at(plan.entries.append(Kind::Dump, plan.position(), tables, &body)?).write()?;
+        Ok(ret::bool(true))
+    }
+}
+
+fn lock_as_author(what: &str) -> Result<Plan> {
+    if script::is_running() {
+        return Err(Error::new(state::WRONG_STATE, format!("cannot {what} within a script")).into());
+    }
+    if wal::is_in_recovery() {
+        return Err(Error::new(state::READ_ONLY, format!("cannot {what} during recovery")).into());
+    }
+    Role::read()?.require_author(what, "")?;
+    role::lock()?;
+    Plan::read()
+}
+
+/// Raises an error if a new step would fork those that this site has made.
+pub fn require_all_steps(plan: &Plan) -> Result<()> {
+    if matches!(plan.steps(plan.role.own).next(plan.position()), Next::Nothing) {
+        return Ok(());
+    }
+    Err(Error::new(state::WRONG_STATE, "cannot change the schema while this site has not run all of its own steps")
+        .hint("SELECT * FROM gundb.check_health('migrations'); says what to do.")
+        .into())
+}
+
+fn track_new_tables() -> Result<()> {
+    for (schema, _) in Role::read()?.shared_schemas()? {
+        for refusal in catalog::track_whole_schema(schema)? {
+            boundary::warning_with_hint(refusal, "gundb.track_schema() gives the fix.")?;
+        }
+    }
+    Ok(())
+}
+
+/// Appends a script that followers run in place of one of this site's steps.
+fn replace(plan: &Plan, number: i32, part: Part) -> Result<()> {
+    let steps = || plan.entries.all.iter().filter(|entry| entry.head.kind == Kind::Step);
+    let leading_to = |position| steps().find(|step| step.position() == position);
+    let has_number = |step: &&Entry| u32::try_from(number) == Ok(step.position().number);
+    let mut done = core::iter::successors(leading_to(plan.position()), |step| leading_to(step.head.after));
+    // A restored author may itself be unable to run its next step.
+    let next = || steps().filter(has_number).find(|it| it.site == plan.role.own && it.head.after == plan.position());
+    let step = done.find(has_number).or_else(next);
+    let step = step.ok_or_else(|| Error::new(state::UNDEFINED_OBJECT, format!("step {number} does not exist")))?;
+    let rivals = steps().filter(|other| other.head.after == step.head.after && other.id != step.id);
+    let kind = Kind::Replacement { of: step.id, supersedes: rivals.map(|other| other.id).collect() };
+    let body = Body { parts: vec![part], lists: Body::of(step)?.lists };
+    plan.entries.append(kind, step.head.after, step.head.tables.clone(), &body).map(drop)
+}
+
+/// Notes the shapes of all tables before the first statement of a step.
+pub fn begin_step() -> Result<()> {
+    if transaction::with(|t| t.step.as_ref().is_none_or(|step| step.before.is_none())) {
+        let tables = catalog::shaped_tables()?;
+        transaction::with(|t| t.step.get_or_insert_default().before = Some(tables));
+    }
+    Ok(())
+}
+
+/// Adds statements that have succeeded, and whose role may make steps.
+pub fn add_to_step(part: Part) {
+    transaction::with(|t| t.step.get_or_insert_default().parts.push(part));
+}
+
+/// Appends the transaction's step, after the events of its rows.
+pub fn before_commit() -> Result<()> {
+    let Some(mut draft) = transaction::with(|t| t.step.take()) else { return Ok(()) };
+    NO_LISTS.with_borrow(|known| draft.written.retain(|table| !known.contains(table)));
+    if draft.parts.is_empty() && draft.written.is_empty() {
+        return Ok(());
+    }
+    spi::with_latest_snapshot(|| {
+        let is_due = catalog::find_extension()?.is_some()
+            && catalog::has_schema_notes()?
+            && (!draft.parts.is_empty() || has_written_list(&draft.written)?);
+        if is_due { append_step(*draft) } else { Ok(()) }
+    })
+}
+
+thread_local! {
+    /// Tables that are known not to be lists of migrations.
+    static NO_LISTS: RefCell<HashSet<Oid>> = RefCell::default();
+}
+
+fn has_written_list(tables: &[Oid]) -> Result<bool> {
+    for table in tables {
+        if catalog::is_migration_list(*table)? {
+            let role = Role::read()?;
+            return Ok(role.author() == Some(role.own) && catalog::owns_schema()?);
+        }
+        NO_LISTS.with_borrow_mut(|known| known.insert(*table));
+    }
+    Ok(false)
+}
+
+fn append_step(Draft { parts, before, .. }: Draft) -> Result<()> {
+    role::lock()?;
+    let mut sent = SentLists::read()?.unwrap_or_default();
+    let mut lists = catalog::migration_lists()?;
+    lists.retain(|table, rows| sent.0.insert(table.clone(), hash(rows)) != Some(hash(rows)));
+    if parts.is_empty() && lists.is_empty() {
+        return Ok(());
+    }
+    let plan = Plan::read()?;
+    require_all_steps(&plan)?;
+    let tables = before.map(changes_since).transpose()?.unwrap_or_default();
+    starting_at(plan.entries.append(Kind::Step, plan.position(), tables, &Body { parts, lists })?).write()?;
+    sent.write()
+}
+
+fn changes_since(before: Vec<ShapedTable>) -> Result<BTreeMap<String, TableChange>> {
+    let after = catalog::shaped_tables()?;
+    let of_others = catalog::changed_by_others(&before, &after)?;
+    let mut changes = BTreeMap::<String, TableChange>::new();
+    for table in before.into_iter().filter(|table| !of_others.contains(&table.oid)) {
+        changes.entry(table.name).or_default().before = table.shape;
+    }
+    for table in after.into_iter().filter(|table| !of_others.contains(&table.oid)) {
+        changes.entry(table.name).or_default().after = table.shape;
+    }
+    changes.retain(|_, change| change.before != change.after);
+    Ok(changes)
+}

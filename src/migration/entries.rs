@@ -1,0 +1,117 @@
+//! The entries of the stream `gundb_schema`.
+//!
+//! Must hold: nothing leaves this file that its site has not signed. Reverts and repeated ids are not looked at.
+
+use crate::catalog::{self, STEP_MADE, SignedHead, to_json};
+use crate::error::{Error, Result, state};
+use crate::log::run;
+use crate::replication::keyring;
+use crate::state::step::Part;
+use gundb_core::SiteId;
+use gundb_core::migration::{Entry, Head, Kind, Position, TableChange, hash};
+use gundb_trust::Key;
+use gundb_trust::signatures::steps;
+use serde::{Deserialize, Serialize};
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use uuid::Uuid;
+
+/// The SQL of an entry.
+#[derive(Serialize, Deserialize)]
+pub struct Body {
+    pub parts: Vec<Part>,
+    /// All rows of the frameworks' lists of migrations that have changed, as JSON, by table.
+    pub lists: BTreeMap<String, String>,
+}
+
+impl Body {
+    /// Returns None if no event has the body that was signed.
+    pub fn find(entry: &Entry) -> Result<Option<Body>> {
+        let text = catalog::bodies_of_entry(entry.id)?.into_iter().find(|text| hash(text) == entry.head.body);
+        Ok(text.and_then(|text| serde_json::from_str(&text).ok()))
+    }
+
+    pub fn of(entry: &Entry) -> Result<Body> {
+        let altered = || Error::new(state::CORRUPTED, "its script is not the one that its author has signed").into();
+        Body::find(entry)?.ok_or_else(altered)
+    }
+
+    /// Returns the statements as one text for people.
+    pub fn script(&self) -> String {
+        let statements = self.parts.iter().flat_map(|part| &part.statements);
+        let ends_in_comment = |text: &str| text.lines().last().is_some_and(|line| line.contains("--"));
+        let statements = statements.map(|text| format!("{text}{};", if ends_in_comment(text) { "\n" } else { "" }));
+        Vec::from_iter(statements.chain(self.lists.keys().map(|list| format!("-- the rows of {list}")))).join("\n")
+    }
+}
+
+thread_local! {
+    /// The signatures that this process has verified, each with its key, by site and entry.
+    static SIGNERS: RefCell<BTreeMap<(SiteId, Uuid), (String, Key)>> = const { RefCell::new(BTreeMap::new()) };
+}
+
+#[derive(Default)]
+pub struct Entries {
+    pub all: Vec<Entry>,
+    /// The sites in whose names the stream has other events than these.
+    pub with_unsigned: BTreeSet<SiteId>,
+}
+
+impl Entries {
+    pub fn read() -> Result<Entries> {
+        let mut entries = Entries::default();
+        let heads = catalog::signed_heads()?;
+        for site in BTreeSet::from_iter(heads.iter().map(|head| head.site)) {
+            let keys = keyring::read(|keyring| steps::keys(keyring, site))?;
+            for signed in heads.iter().filter(|head| head.site == site) {
+                match verified(signed, &keys) {
+                    Some(entry) => entries.all.push(entry),
+                    None => drop(entries.with_unsigned.insert(site)),
+                }
+            }
+        }
+        Ok(entries)
+    }
+
+    /// Signs and appends an entry. Returns the position after it.
+    pub fn append(
+        &self,
+        kind: Kind,
+        after: Position,
+        tables: BTreeMap<String, TableChange>,
+        body: &Body,
+    ) -> Result<Position> {
+        let event_type = match kind {
+            Kind::Dump => "SchemaDumped",
+            Kind::Step => STEP_MADE,
+            Kind::Replacement { .. } => "StepReplaced",
+        };
+        let site = run::site()?;
+        // The time puts it after the entries that a restore has lost.
+        let serials = self.all.iter().filter(|entry| entry.site == site).map(|entry| entry.head.serial + 1);
+        let body = to_json(body)?;
+        let head = Head { kind, after, serial: serials.fold(run::now_ms(), u64::max), tables, body: hash(&body) };
+        let text = to_json(&head)?;
+        let signature = keyring::decide(|keyring| steps::sign(keyring, &text))?;
+        let entry = Entry { site, id: hash(&text), head };
+        catalog::append_entry(event_type, entry.id, &text, &signature, &body).map(|()| entry.position())
+    }
+}
+
+fn verified(SignedHead { site, head, signature }: &SignedHead, keys: &BTreeSet<Key>) -> Option<Entry> {
+    let id = hash(head);
+    let known = signer(*site, id).filter(|(known, key)| known == signature && keys.contains(key)).map(|(_, key)| key);
+    let key = known.or_else(|| steps::signer(keys, *site, head, signature))?;
+    SIGNERS.with_borrow_mut(|signers| signers.insert((*site, id), (signature.clone(), key)));
+    Some(Entry { site: *site, id, head: serde_json::from_str(head).ok()? })
+}
+
+fn signer(site: SiteId, id: Uuid) -> Option<(String, Key)> {
+    SIGNERS.with_borrow(|signers| signers.get(&(site, id)).cloned())
+}
+
+/// Returns true if this site has the secret key that has signed an entry, and so need not believe anybody.
+pub fn has_own_signature(entry: &Entry) -> Result<bool> {
+    let (own, _) = keyring::read(gundb_trust::own_keys)?;
+    Ok(signer(entry.site, entry.id).is_some_and(|(_, key)| own.key() == Some(key)))
+}

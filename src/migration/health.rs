@@ -1,0 +1,72 @@
+//! The health check `migrations`.
+
+use crate::error::Result;
+use crate::migration::plan::{Duty, Plan};
+use crate::migration::status::{SiteStatus, State};
+use gundb_core::health::{Check, Code, Finding, Problem, Status};
+use std::collections::BTreeMap;
+
+pub fn check() -> Result<Finding> {
+    if !Plan::is_needed()? {
+        return Ok(Finding::of(Check::Migrations, [], "No schema travels from or to this site."));
+    }
+    let plan = Plan::read()?;
+    let sites = SiteStatus::all(&plan)?;
+    let is_author = plan.role.author() == Some(plan.role.own);
+    let mut problems = Vec::from_iter(sites.iter().filter(|site| is_author || site.is_local).filter_map(problem));
+    if let Duty::Run(job) = plan.duty()?
+        && let Some(statement) = plan.failure_of(&job).and_then(|failure| failure.statement.as_ref())
+        && let Some(own) = problems.iter_mut().find(|problem| problem.code != Code::FollowerStuck)
+    {
+        own.message += &format!(" The statement: {statement};");
+    }
+    problems.extend(positions(&sites));
+    if let Some(progress) = plan.progress.as_ref().filter(|progress| !progress.skipped.is_empty()) {
+        problems.push(Problem::note(format!("Skipped here, with all like them: {}.", progress.skipped.join("; "))));
+    }
+    Ok(Finding::of(Check::Migrations, problems, "").figure("step", plan.position().number.into()))
+}
+
+fn problem(site: &SiteStatus) -> Option<Problem> {
+    let why = site.report.problem.as_ref()?;
+    let (code, status, fault) = match site.report.state {
+        State::Failed => (Code::StepFailed, Status::Critical, "cannot follow the schema"),
+        State::Differs => (Code::SchemaDiffers, Status::Warning, "differs from the author of the schema"),
+        _ => (Code::StepWaiting, Status::Warning, "waits for the schema"),
+    };
+    let message = format!("Site {} {fault}: {why}.", site.name);
+    let problem = Problem::new(if site.is_local { code } else { Code::FollowerStuck }, status, message);
+    let problem = problem.about(&site.name).observed(site.as_of.map(|stamp| stamp.millis()));
+    Some(match (code, site.report.failed_step) {
+        (Code::SchemaDiffers, _) => {
+            problem.advise("Make the tables alike by a further step, or at that site with gundb.share_ddl off.")
+        }
+        (Code::StepFailed, Some(0)) => problem.command(
+            "Remove the cause at that site, or leave the object out at the author by",
+            "gundb schema publish --skip NAME",
+        ),
+        (Code::StepFailed, Some(number)) => problem.command(
+            "Remove the cause at that site, or give it another script at the author by",
+            format!("SELECT gundb.migrate('SCRIPT', replaces => {number});"),
+        ),
+        _ => problem.advise("The site goes on by itself once the cause is gone."),
+    })
+}
+
+/// Returns a note for each step at which there are sites.
+fn positions(sites: &[SiteStatus]) -> Vec<Problem> {
+    let mut by_step = BTreeMap::<_, Vec<_>>::new();
+    for site in sites {
+        let name = match site.state() {
+            State::Done | State::Unknown => site.name.clone(),
+            state => format!("{} ({})", site.name, state.name()),
+        };
+        by_step.entry(site.step.filter(|_| site.state() != State::Unknown)).or_default().push(name);
+    }
+    let place = |step: Option<u32>| step.map_or("At no known step".to_owned(), |step| format!("At step {step}"));
+    by_step
+        .into_iter()
+        .rev()
+        .map(|(step, names)| Problem::note(format!("{}: {}.", place(step), names.join(", "))))
+        .collect()
+}

@@ -1,0 +1,28 @@
+//! A schema that travels: its author makes dumps and steps, and followers run them. [`gundb_core::migration`] says
+//! which is next.
+//!
+//! Must hold: SQL of another site runs only after a superuser's `follow_schema`, only with the author's signature, and
+//! only in a process that has logged in as the named owner. A step commits together with the note that it has run.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `entries` | the stream `gundb_schema`: signing, and reading what is signed |
+//! | `script` | splitting SQL, and running it |
+//! | `role` | whether this site is the author or a follower |
+//! | `plan` | the next duty of this site |
+//! | `author` | `migrate`, `publish_schema`, and the step at a commit |
+//! | `record` | the DDL of clients |
+//! | `follow` | `follow_schema` |
+//! | `job` | the transactions of the process that runs steps |
+//! | `status`, `health` | the state of each site, and its problems |
+
+pub mod author;
+mod entries;
+mod follow;
+pub mod health;
+pub mod job;
+pub mod plan;
+pub mod record;
+mod role;
+mod script;
+pub mod status;

@@ -1,0 +1,100 @@
+//! Splits SQL into statements, and runs them with the caller's rights.
+
+use crate::catalog;
+use crate::error::{Error, Result, state};
+use crate::pg::guc;
+use crate::pg::parser::{self, Statement};
+use crate::pg::spi::{self, Mode};
+use crate::state::step::Part;
+use crate::tracking::options::home;
+use core::ffi::CStr;
+use std::cell::Cell;
+use std::ffi::CString;
+
+/// Maximum bytes of a script or a dump. With its quoting, it then fits into an event of the default size.
+const BYTES_MAX: usize = 16 << 20;
+
+/// The settings on which the meaning of a statement depends.
+const SETTINGS: [&CStr; 13] = [
+    c"search_path",
+    c"TimeZone",
+    c"DateStyle",
+    c"IntervalStyle",
+    c"standard_conforming_strings",
+    c"backslash_quote",
+    c"array_nulls",
+    c"transform_null_equals",
+    c"check_function_bodies",
+    c"default_text_search_config",
+    c"extra_float_digits",
+    c"bytea_output",
+    c"xmloption",
+];
+
+thread_local! {
+    static IS_RUNNING: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Returns true within [`run`].
+pub fn is_running() -> bool {
+    IS_RUNNING.get()
+}
+
+/// Returns statements with the session's settings.
+pub fn part(statements: Vec<String>) -> Result<Part> {
+    // A follower's role may have another name.
+    let user = catalog::quote_identifier(&catalog::current_role()?.name);
+    let setting = |name: &CStr| (name.to_string_lossy().into_owned(), guc::get(name).replace("\"$user\"", &user));
+    Ok(Part { settings: SETTINGS.map(setting).into(), statements })
+}
+
+/// Reads a script. It may have a byte order mark, and stand between BEGIN and COMMIT.
+pub fn parse(script: &str) -> Result<Part> {
+    if script.len() > BYTES_MAX {
+        let message = format!("the script has {} bytes, but at most {BYTES_MAX} are allowed", script.len());
+        return Err(Error::new(state::TOO_LARGE, message).hint("Let rows travel as those of tracked tables.").into());
+    }
+    let all = parser::split(script.trim_start_matches('\u{feff}'))?;
+    let is_begin = |statement: &Statement| matches!(statement.tag(), "BEGIN" | "START TRANSACTION");
+    let inner = match all.as_slice() {
+        [(_, first), inner @ .., (_, last)] if is_begin(first) && last.tag() == "COMMIT" => inner,
+        all => all,
+    };
+    if let Some((_, unfit)) = inner.iter().find(|(_, it)| it.controls_transaction() || it.needs_client()) {
+        return Err(Error::new(state::FEATURE_NOT_SUPPORTED, format!("cannot use this {} in a script", unfit.tag()))
+            .detail("A script runs as one transaction, without a client.")
+            .into());
+    }
+    part(inner.iter().map(|(text, _)| (*text).to_owned()).collect())
+}
+
+/// Calls `each` with the statements of a part, under its settings.
+pub fn run(part: &Part, mut each: impl FnMut(&str) -> Result<()>) -> Result<()> {
+    struct Running;
+    impl Drop for Running {
+        fn drop(&mut self) {
+            IS_RUNNING.set(false);
+        }
+    }
+    IS_RUNNING.set(true);
+    let _running = Running;
+    // Its end also takes back all that is set below, or by a statement.
+    let _away = home::away();
+    for name in SETTINGS {
+        let value = part.settings.get(&*name.to_string_lossy()).and_then(|value| CString::new(value.as_str()).ok());
+        value.iter().for_each(|value| guc::set_for_transaction(name, value));
+    }
+    part.statements.iter().try_for_each(|statement| each(statement))
+}
+
+pub fn execute(statement: &str) -> Result<()> {
+    spi::connect_as_caller(|spi| spi.run_once(statement, Mode::Write).map(drop))
+}
+
+/// Returns the beginning of a statement on one line, without the comments before it.
+pub fn excerpt(statement: &str) -> String {
+    const CHARACTERS_MAX: usize = 120;
+    let words = statement.lines().filter(|line| !line.trim_start().starts_with("--")).flat_map(str::split_whitespace);
+    let line = Vec::from_iter(words.take(CHARACTERS_MAX)).join(" ");
+    line.char_indices().nth(CHARACTERS_MAX).map_or(line.clone(), |(end, _)| format!("{} ...", &line[..end]))
+}

@@ -1,0 +1,180 @@
+//! Schedule for the steps of the schema: starts their process, lets the events pass that wait for them, and reports.
+
+use crate::apply;
+use crate::catalog::{self, OutstandingStep, SchemaNote, StepFailure};
+use crate::error::Result;
+use crate::log::{restore, run};
+use crate::migration::plan::{Duty, Job, Plan};
+use crate::migration::status::{Report, State};
+use crate::state::place::{Standing, standing};
+use crate::worker::child::Child;
+use crate::worker::chore::chore;
+use crate::worker::transaction::transaction;
+use gundb_core::retry::Backoff;
+use gundb_core::sync::filter::{SCHEMA_STREAM, SYSTEM_STREAM};
+use std::time::{Duration, Instant};
+use uuid::Uuid;
+
+/// Time between a definition and the next look, and after a look that has failed.
+const SOON: Duration = Duration::from_millis(500);
+/// Interval between looks while the site is not done. Roles and tables change without an event.
+const WHILE_OPEN: Duration = Duration::from_secs(5);
+const WHILE_DONE: Duration = Duration::from_secs(600);
+const RETRY_MAX: Duration = Duration::from_secs(300);
+
+#[derive(Default)]
+pub struct Migrations {
+    /// None while the site has nothing to do with steps.
+    look_at: Option<Instant>,
+    peers_generation: Option<u32>,
+    current: Option<Attempts>,
+}
+
+/// The attempts at one job.
+struct Attempts {
+    job: Job,
+    child: Option<Child>,
+    next: Instant,
+    backoff: Backoff,
+    /// The reason for a failure of the last attempt, unless its process has noted one.
+    fallback: Option<&'static str>,
+}
+
+/// The result of a look.
+#[derive(Default)]
+struct Look {
+    job: Option<Job>,
+    /// False if the job has no failure, as after `follow_schema`.
+    has_failure: bool,
+    /// True if events no longer wait for a step.
+    is_lifted: bool,
+    pause: Option<Duration>,
+}
+
+impl Migrations {
+    pub fn news(&mut self, now: Instant, streams: &[String]) {
+        if streams.iter().any(|name| name == SCHEMA_STREAM) {
+            self.look_at = Some(now);
+        } else if streams.iter().any(|name| name == SYSTEM_STREAM) {
+            self.look_at = self.look_at.map(|at| at.min(now + SOON));
+        }
+    }
+
+    /// Returns the time until the next look.
+    pub fn run_due(&mut self, now: Instant, peers_generation: u32) -> Result<Option<Duration>> {
+        let has_ended = self.current.as_mut().is_some_and(Attempts::has_just_ended);
+        let has_changed = self.peers_generation.replace(peers_generation) != Some(peers_generation);
+        if has_ended || has_changed || self.look_at.is_some_and(|at| at <= now) {
+            let ended = self.current.as_ref().and_then(|it| Some((it.job.id(), it.fallback?)));
+            let is_running = self.current.as_ref().is_some_and(|it| it.child.is_some());
+            self.look_at = match chore("follow the schema", || look(ended, is_running))? {
+                Some(look) => self.act(look)?,
+                None => Some(Instant::now() + SOON),
+            };
+        }
+        Ok(self.look_at.map(|at| at.saturating_duration_since(Instant::now())))
+    }
+
+    /// Returns the time of the next look.
+    fn act(&mut self, Look { job, has_failure, is_lifted, pause }: Look) -> Result<Option<Instant>> {
+        if is_lifted {
+            transaction(apply::retry)?;
+        }
+        let now = Instant::now();
+        let mut look_at = pause.map(|pause| now + pause);
+        match (&mut self.current, job) {
+            (Some(current), Some(job)) if (current.job.id(), current.job.owner) == (job.id(), job.owner) => {
+                current.fallback = None;
+                current.next = if has_failure { current.next } else { now };
+            }
+            // Its process has done the job, or is about to end for another reason.
+            (Some(Attempts { child: Some(child), .. }), _) if child.begun.elapsed() < WHILE_OPEN => {
+                return Ok(Some(now + SOON));
+            }
+            (_, job) => {
+                self.current = job.map(|job| Attempts {
+                    job,
+                    child: None,
+                    next: now,
+                    backoff: Backoff::default(),
+                    fallback: None,
+                });
+            }
+        }
+        if let Some(current) = self.current.as_mut().filter(|current| current.child.is_none()) {
+            current.start_if_due(now);
+            look_at = if current.child.is_some() { look_at } else { look_at.min(Some(current.next)) };
+        }
+        Ok(look_at)
+    }
+}
+
+impl Attempts {
+    fn start_if_due(&mut self, now: Instant) {
+        if self.next <= now {
+            self.child = Child::start("gundb migration", "gundb_migration_main", self.job.owner);
+            if self.child.is_none() {
+                self.put_off(Duration::ZERO, "the lack of a free process. Raise max_worker_processes");
+            }
+        }
+    }
+
+    fn has_just_ended(&mut self) -> bool {
+        let Some(child) = self.child.take_if(|child| !child.is_running()) else { return false };
+        self.put_off(child.begun.elapsed(), "the end of its process, whose cause is in the server's log");
+        true
+    }
+
+    /// A step that keeps failing holds its locks for at most a quarter of the time.
+    fn put_off(&mut self, lasted: Duration, fallback: &'static str) {
+        self.next = Instant::now() + self.backoff.failed(Duration::ZERO, RETRY_MAX).max(3 * lasted);
+        self.fallback = Some(fallback);
+    }
+}
+
+/// `ended` is the job of the last attempt, with the reason to note if it is still due.
+fn look(ended: Option<(Uuid, &str)>, is_running: bool) -> Result<Look> {
+    // Read first, so that the plan has the step that has set the mark.
+    let mark = OutstandingStep::read()?;
+    if mark.is_none() && !Plan::is_needed()? {
+        return Ok(Look::default());
+    }
+    if restore::is_open() || catalog::is_being_restored()? {
+        return Ok(Look { pause: Some(WHILE_OPEN), ..Look::default() });
+    }
+    let mut plan = Plan::begin()?;
+    let duty = plan.duty()?;
+    if let (Duty::Run(job), Some((entry, reason))) = (&duty, ended)
+        && job.id() == entry
+        && plan.failure_of(job).is_none()
+    {
+        plan.failure
+            .insert(StepFailure { entry, reason: reason.to_owned(), statement: None, is_passing: true })
+            .write()?;
+    }
+    let passing = OutstandingStep { blocks_since_ms: None };
+    let new_mark = match &duty {
+        Duty::Run(job) if !plan.has_failed(job) => mark.filter(|mark| mark.blocks(run::now_ms())).or(Some(passing)),
+        Duty::Run(_) | Duty::Stop(_) => Some(passing),
+        _ => None,
+    };
+    let blocks = |mark: Option<OutstandingStep>| mark.is_some_and(|mark| mark != passing);
+    if new_mark != mark {
+        OutstandingStep::replace(mark, new_mark)?;
+    }
+    let is_lifted = blocks(mark) && !blocks(new_mark);
+    let report = Report::of(&plan, &duty)?;
+    // A copy must not write in the name of its original.
+    let is_final = !is_running && !is_lifted && standing()? == Standing::Settled;
+    if is_final && (report.state != State::Waiting || report.problem.is_some() && report.position.is_some()) {
+        report.publish(plan.role.own)?;
+    }
+    let pause = match report.state {
+        _ if is_lifted || matches!(duty, Duty::Wait(_)) => SOON,
+        State::Done | State::Unknown if is_final => WHILE_DONE,
+        _ => WHILE_OPEN,
+    };
+    let job = if let Duty::Run(job) = duty { Some(job) } else { None };
+    let has_failure = job.as_ref().is_some_and(|job| plan.failure_of(job).is_some());
+    Ok(Look { job, has_failure, is_lifted, pause: Some(pause) })
+}
