@@ -2,7 +2,7 @@
 
 use crate::catalog::tracked_schemas::select;
 use crate::catalog::{self, QualifiedName, StreamKind};
-use crate::error::Result;
+use crate::error::{Error, Result, state};
 use crate::pg::spi::{self, Mode, Row, arg, as_owner, as_table_owner};
 use gundb_core::forget::HASH;
 use gundb_core::migration::SCHEMA_REPORTED;
@@ -13,12 +13,18 @@ use uuid::Uuid;
 
 /// Type of the events that have a step.
 pub const STEP_MADE: &str = "StepMade";
+pub const STEP_REPLACED: &str = "StepReplaced";
+
+/// The events of transactions that wait for a step, or for another reason.
+const WAITING: &str =
+    "gundb.staged s, jsonb_to_recordset(s.document->'events') e (id uuid, type text, data text, meta text)";
 
 /// An event as it is stored, before its signature is verified. Both texts are empty if it is shortened.
 pub struct SignedHead {
     pub site: SiteId,
     pub head: String,
     pub signature: String,
+    pub is_waiting: bool,
 }
 
 pub fn schema_stream() -> Result<Option<Oid>> {
@@ -26,9 +32,14 @@ pub fn schema_stream() -> Result<Option<Oid>> {
 }
 
 pub fn signed_heads() -> Result<Vec<SignedHead>> {
-    read("site, meta->>'head', meta->>'signature', meta ? $1", "true", &[HASH], |row| {
+    read("site, meta->>'head', meta->>'signature', meta ? $1, is_waiting", "true", &[HASH], |row| {
         let text = |column| row.text(column).filter(|_| row.bool(4) == Some(false)).unwrap_or_default();
-        Some(SignedHead { site: SiteId(Uuid::from_bytes(row.uuid(1)?)), head: text(2), signature: text(3) })
+        Some(SignedHead {
+            site: SiteId(Uuid::from_bytes(row.uuid(1)?)),
+            head: text(2),
+            signature: text(3),
+            is_waiting: row.bool(5)?,
+        })
     })
 }
 
@@ -37,10 +48,26 @@ pub fn bodies_of_entry(id: Uuid) -> Result<Vec<String>> {
     read("data->>'body'", "id = $1::uuid AND NOT meta ? $2", &[&id.to_string(), HASH], |row| row.text(1))
 }
 
+/// Reads the stream, and the replacements that wait behind the step which they replace.
 fn read<T>(columns: &str, condition: &str, texts: &[&str], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
     let Some(table) = schema_stream()? else { return Ok(Vec::new()) };
-    let statement = format!("SELECT {columns} FROM ONLY {} WHERE {condition}", catalog::table_label(table)?);
-    as_table_owner(table, || select(&statement, &Vec::from_iter(texts.iter().map(|text| arg::text(text))), of_row))
+    let args = Vec::from_iter(texts.iter().map(|text| arg::text(text)));
+    let from = |events: &str| select(&format!("SELECT {columns} FROM ({events}) e WHERE {condition}"), &args, &of_row);
+    let waiting = format!(
+        "SELECT s.site, e.id, e.data::jsonb, e.meta::jsonb, true AS is_waiting FROM {WAITING}
+          WHERE s.document->'events' @> '[{{\"type\": \"{STEP_REPLACED}\"}}]' AND e.type = '{STEP_REPLACED}' OFFSET 0"
+    );
+    let held = format!("SELECT *, false AS is_waiting FROM ONLY {}", catalog::table_label(table)?);
+    // In this order, an event that is stored meanwhile is not missed.
+    let mut found = as_owner(|| from(&waiting))?;
+    found.extend(as_table_owner(table, || from(&held))?);
+    Ok(found)
+}
+
+/// Returns true if a revocation that names a site is among the events that wait.
+pub fn is_revocation_waiting(site: SiteId) -> Result<bool> {
+    let statement = format!("SELECT FROM {WAITING} WHERE e.type = 'SiteRevoked' AND strpos(e.data, $1) > 0 LIMIT 1");
+    Ok(!as_owner(|| select(&statement, &[arg::text(&site.to_string())], |_| Some(())))?.is_empty())
 }
 
 /// Appends an entry. The stream's table is made like a history, which only the extension's owner may use.
@@ -54,6 +81,10 @@ pub fn append_entry(kind: &str, id: Uuid, head: &str, signature: &str, body: &st
         catalog::lock_streams()?;
     }
     let table = catalog::stream_table(SCHEMA_STREAM)?.map_or_else(|| as_owner(create), Ok)?;
+    if spi::owner_of(table)? != catalog::owner()? {
+        let message = format!("stream \"{SCHEMA_STREAM}\" must belong to the owner of the extension");
+        return Err(Error::new(state::WRONG_STATE, message).hint("If it is a stream of yours, detach it.").into());
+    }
     spi::with_latest_snapshot(|| catalog::declare_stream(SCHEMA_STREAM, false))?;
     let statement = format!(
         "INSERT INTO {} (id, type, meta, data)

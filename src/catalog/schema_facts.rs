@@ -52,6 +52,7 @@ pub struct RelationFacts {
     pub is_only_here: bool,
     /// True for the table of a stream or of a view, or an index on one.
     pub is_of_gundb: bool,
+    pub is_populated: bool,
 }
 
 pub fn relation_facts(relation: Oid) -> Result<Option<RelationFacts>> {
@@ -59,7 +60,7 @@ pub fn relation_facts(relation: Oid) -> Result<Option<RelationFacts>> {
         SELECT n.nspname::text, c.relname::text, c.relkind = 'S',
                c.relkind = 'f' OR c.relkind = 'i' AND NOT i.indisvalid,
                EXISTS (SELECT FROM pg_trigger t WHERE t.tgrelid = coalesce(i.indrelid, c.oid)
-                          AND t.tgfoid IN ('gundb.stamp'::regproc, 'gundb.guard_view'::regproc))
+                          AND t.tgfoid IN ('gundb.stamp'::regproc, 'gundb.guard_view'::regproc)), c.relispopulated
           FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace LEFT JOIN pg_index i ON i.indexrelid = c.oid
          WHERE c.oid = $1";
     let mut found = select(statement, &[arg::oid(relation)], |row| {
@@ -69,9 +70,14 @@ pub fn relation_facts(relation: Oid) -> Result<Option<RelationFacts>> {
             is_sequence: row.bool(3)?,
             is_only_here: row.bool(4)?,
             is_of_gundb: row.bool(5)?,
+            is_populated: row.bool(6)?,
         })
     })?;
     Ok(found.pop())
+}
+
+pub fn signature_of(function: Oid) -> Result<String> {
+    Ok(select("SELECT $1::regprocedure::text", &[arg::oid(function)], |row| row.text(1))?.pop().unwrap_or_default())
 }
 
 pub fn has_extension(name: &str) -> Result<bool> {

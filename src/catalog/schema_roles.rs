@@ -5,10 +5,13 @@ use crate::error::Result;
 use crate::pg::spi::{Row, arg};
 use pgrx::pg_sys::Oid;
 
-/// The owners of the tracked tables, or without any the owner of the database.
+/// The owners of the tracked tables, or without any the owner of the database. Anybody can give a table the trigger,
+/// but not a history.
 const OWNERS: &str = "
     WITH owner AS (SELECT DISTINCT c.relowner AS oid FROM pg_trigger t JOIN pg_class c ON c.oid = t.tgrelid
-                    WHERE t.tgfoid = 'gundb.track'::regproc AND NOT c.relispartition AND c.relpersistence = 'p')
+                    WHERE t.tgfoid = 'gundb.track'::regproc AND NOT c.relispartition AND c.relowner IN (
+                              SELECT h.relowner FROM pg_inherits i JOIN pg_class h ON h.oid = i.inhrelid
+                               WHERE i.inhparent = 'gundb.event'::regclass))
     TABLE owner UNION ALL SELECT datdba FROM pg_database WHERE datname = current_database() AND NOT EXISTS (TABLE owner)";
 
 pub fn schema_owners() -> Result<Vec<String>> {

@@ -7,7 +7,7 @@ use crate::error::{Error, Result, state};
 use crate::migration::entries::Body;
 use crate::migration::plan::{Plan, starting_at};
 use crate::migration::role::{self, Role};
-use crate::migration::script;
+use crate::migration::script::{self, Runner};
 use crate::pg::call::ret;
 use crate::pg::{boundary, spi, wal};
 use crate::sql_function;
@@ -31,12 +31,8 @@ sql_function! {
         }
         require_all_steps(&plan)?;
         begin_step()?;
-        let tables = catalog::shapes()?;
-        script::run(&part, script::execute)?;
+        run_here(&part)?;
         add_to_step(part);
-        if catalog::shapes()?.keys().any(|name| !tables.contains_key(name)) {
-            track_new_tables()?;
-        }
         Ok(Datum::from(plan.position().number + 1))
     }
 }
@@ -62,7 +58,7 @@ sql_function! {
 }
 
 fn lock_as_author(what: &str) -> Result<Plan> {
-    if script::is_running() {
+    if script::running().is_some() {
         return Err(Error::new(state::WRONG_STATE, format!("cannot {what} within a script")).into());
     }
     if wal::is_in_recovery() {
@@ -83,10 +79,33 @@ pub fn require_all_steps(plan: &Plan) -> Result<()> {
         .into())
 }
 
-fn track_new_tables() -> Result<()> {
-    for (schema, _) in Role::read()?.shared_schemas()? {
+/// Runs a script, and tracks its new tables.
+fn run_here(part: &Part) -> Result<()> {
+    let old = HashSet::<Oid>::from_iter(catalog::shaped_tables()?.iter().map(|table| table.oid));
+    let mut written = HashSet::new();
+    let take_written = || transaction::with(|t| core::mem::take(&mut t.step.get_or_insert_default().written));
+    script::run(part, Runner::Author, |statement| {
+        script::execute(statement)?;
+        let is_once = statement.to_lowercase().contains("gundb.once");
+        written.extend(take_written().into_iter().filter(|_| !is_once));
+        Ok(())
+    })?;
+    let mut new = catalog::shaped_tables()?;
+    new.retain(|table| !old.contains(&table.oid));
+    for (schema, _) in Role::read()?.shared_schemas()?.into_iter().filter(|_| !new.is_empty()) {
         for refusal in catalog::track_whole_schema(schema)? {
             boundary::warning_with_hint(refusal, "gundb.track_schema() gives the fix.")?;
+        }
+    }
+    for table in new.iter().filter(|table| written.contains(&table.oid)) {
+        if catalog::is_tracked(table.oid)? {
+            return Err(Error::new(
+                state::FEATURE_NOT_SUPPORTED,
+                format!("cannot fill new table {} at each site", table.name),
+            )
+            .detail("The rows of this site travel as events, so each follower would add them once more.")
+            .hint("Wrap the statement in SELECT gundb.once('name', $sql$ ... $sql$);")
+            .into());
         }
     }
     Ok(())

@@ -2,7 +2,7 @@
 //!
 //! Must hold: nothing leaves this file that its site has not signed. Reverts and repeated ids are not looked at.
 
-use crate::catalog::{self, STEP_MADE, SignedHead, to_json};
+use crate::catalog::{self, STEP_MADE, STEP_REPLACED, SignedHead, to_json};
 use crate::error::{Error, Result, state};
 use crate::log::run;
 use crate::replication::keyring;
@@ -60,11 +60,15 @@ pub struct Entries {
 impl Entries {
     pub fn read() -> Result<Entries> {
         let mut entries = Entries::default();
-        let heads = catalog::signed_heads()?;
+        let mut heads = catalog::signed_heads()?;
+        heads.sort_by_key(|head| head.is_waiting);
         for site in BTreeSet::from_iter(heads.iter().map(|head| head.site)) {
             let keys = keyring::read(|keyring| steps::keys(keyring, site))?;
             for signed in heads.iter().filter(|head| head.site == site) {
                 match verified(signed, &keys) {
+                    // It must not overtake the events before its step.
+                    Some(entry)
+                        if signed.is_waiting && entries.all.iter().all(|it| it.position() != entry.position()) => {}
                     Some(entry) => entries.all.push(entry),
                     None => drop(entries.with_unsigned.insert(site)),
                 }
@@ -84,7 +88,7 @@ impl Entries {
         let event_type = match kind {
             Kind::Dump => "SchemaDumped",
             Kind::Step => STEP_MADE,
-            Kind::Replacement { .. } => "StepReplaced",
+            Kind::Replacement { .. } => STEP_REPLACED,
         };
         let site = run::site()?;
         // The time puts it after the entries that a restore has lost.
@@ -98,7 +102,7 @@ impl Entries {
     }
 }
 
-fn verified(SignedHead { site, head, signature }: &SignedHead, keys: &BTreeSet<Key>) -> Option<Entry> {
+fn verified(SignedHead { site, head, signature, .. }: &SignedHead, keys: &BTreeSet<Key>) -> Option<Entry> {
     let id = hash(head);
     let known = signer(*site, id).filter(|(known, key)| known == signature && keys.contains(key)).map(|(_, key)| key);
     let key = known.or_else(|| steps::signer(keys, *site, head, signature))?;

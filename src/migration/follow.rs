@@ -1,12 +1,13 @@
-//! `follow_schema`.
+//! `follow_schema`, and the guard that a site needs from then on.
 
 use crate::catalog::{self, Following, SchemaNote, SchemaProgress, StepFailure};
 use crate::error::{Error, Result, state};
-use crate::migration::plan::{Duty, Plan, starting_at};
+use crate::migration::plan::{Duty, Plan, changes_tables, starting_at};
 use crate::migration::role::{self, Role};
 use crate::replication::keyring;
 use crate::sql_function;
 use crate::state::transaction;
+use pgrx::pg_sys::Oid;
 use serde::Deserialize;
 
 #[derive(Deserialize, Default)]
@@ -100,7 +101,25 @@ fn start(was_following: bool) -> Result<()> {
     let steps = plan.steps(author);
     let shapes = catalog::shapes()?;
     match steps.fit(&shapes) {
-        Ok(position) if position.number > before.position.number => SchemaProgress { position, ..before }.write(),
+        Ok(position) if changes_tables(&steps, before.position.number, position.number) => {
+            SchemaProgress { position, ..before }.write()
+        }
         _ => Ok(()),
     }
+}
+
+/// Keeps a superuser's program from calling a function that a step may have created. By overloading a name or an
+/// operator in the search path, that could take the place of one of PostgreSQL's.
+pub fn guard_program(function: Oid) -> Result<()> {
+    if !catalog::current_role()?.is_superuser
+        || catalog::find_extension()?.is_none()
+        || SchemaProgress::read()?.is_none()
+    {
+        return Ok(());
+    }
+    let message = format!("gundb does not call function {} as a superuser", catalog::signature_of(function)?);
+    Err(Error::new(state::PRIVILEGE, message)
+        .detail("It belongs to a lesser role, and may have come from another site.")
+        .hint("Connect as another role, or take its schema out of the superuser's search_path.")
+        .into())
 }

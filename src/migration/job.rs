@@ -6,7 +6,7 @@ use crate::error::{Error, Failure, Result, state};
 use crate::migration::entries::Body;
 use crate::migration::plan::{Duty, Job, Plan, starting_at};
 use crate::migration::role::{self, Role};
-use crate::migration::script::{self, excerpt, execute};
+use crate::migration::script::{self, Runner, excerpt, execute};
 use crate::pg::parser::{self, Statement, Target};
 use crate::pg::{activity, guc, subtransaction};
 use crate::state::transaction;
@@ -25,6 +25,8 @@ pub struct Attempt {
     statement: Option<String>,
     /// The message of its error, if that quotes no row.
     message: Option<String>,
+    /// True if the step has created a table that lacks the rows of the author.
+    has_new_table: bool,
     skipped: Vec<String>,
 }
 
@@ -74,7 +76,7 @@ impl Attempt {
         let Body { parts, lists } = Body::of(entry)?;
         let total: usize = parts.iter().map(|part| part.statements.len()).sum();
         for part in &parts {
-            script::run(part, |text| {
+            script::run(part, Runner::Follower, |text| {
                 self.begun += 1;
                 let shown = self.statement.insert(excerpt(text));
                 let shown = format!("gundb: statement {} of {total}: {shown}", self.begun);
@@ -91,15 +93,25 @@ impl Attempt {
     }
 
     fn run_statement(&mut self, text: &str, statement: Statement, is_dump: bool) -> Result<()> {
+        self.has_new_table |= !is_dump && statement.tag() == "CREATE TABLE";
+        if !statement.is_ddl() && core::mem::take(&mut self.has_new_table) {
+            track_schemas()?;
+        }
+        for role in statement.remove_missing_grantees() {
+            self.skip(text, &format!("role \"{role}\" does not exist"));
+        }
         match statement.tag() {
-            _ if statement.only_changes_owner() => Ok(()),
+            _ if statement.only_changes_owner() => {
+                self.skip(text, "all objects have one owner here");
+                Ok(())
+            }
             tag @ ("CREATE EXTENSION" | "DROP EXTENSION") => self.change_extension(text, statement, tag),
             // A setting of a later version.
             "SET" => attempt(text, |sqlstate| sqlstate.as_bytes() == state::UNDEFINED_OBJECT).map(drop),
             "CREATE SCHEMA" if is_dump => attempt(text, |sqlstate| sqlstate == "42P06").map(drop),
             "COMMENT" => attempt(text, |sqlstate| sqlstate.starts_with("42")).map(drop),
-            "GRANT" | "ALTER DEFAULT PRIVILEGES" => self.run_or_skip(text, |sqlstate| sqlstate.starts_with("42")),
-            "REVOKE" if is_dump => self.run_or_skip(text, |sqlstate| sqlstate.starts_with("42")),
+            "ALTER DEFAULT PRIVILEGES" => self.run_or_skip(text, |sqlstate| sqlstate.starts_with("42")),
+            "GRANT" | "REVOKE" if is_dump => self.run_or_skip(text, |sqlstate| sqlstate.starts_with("42")),
             // The rows that a foreign key needs may be those of a table that this step has created.
             "ALTER TABLE" if !is_dump => match attempt(text, |sqlstate| sqlstate == "23503")? {
                 Some(_) => track_schemas().and_then(|()| execute(text)),
@@ -122,11 +134,15 @@ impl Attempt {
     }
 
     fn run_or_skip(&mut self, text: &str, is_harmless: impl Fn(&str) -> bool) -> Result<()> {
-        let why = attempt(text, is_harmless)?;
-        // A missing role would otherwise fill the list.
-        let new = why.map(|why| format!("({why})")).filter(|why| !self.skipped.iter().any(|line| line.ends_with(why)));
-        self.skipped.extend(new.map(|why| format!("{} {why}", excerpt(text))));
-        Ok(())
+        attempt(text, is_harmless).map(|why| why.iter().for_each(|why| self.skip(text, why)))
+    }
+
+    /// Lists the first statement for each reason. A missing role would otherwise fill the list.
+    fn skip(&mut self, text: &str, why: &str) {
+        let why = format!("({why})");
+        if !self.skipped.iter().any(|line| line.ends_with(&why)) {
+            self.skipped.push(format!("{} {why}", excerpt(text)));
+        }
     }
 
     fn store(&mut self, mut progress: SchemaProgress) -> Result<()> {
@@ -145,14 +161,19 @@ fn confirm(job: &Job) -> Result<Plan> {
         // These two have changed the facts from which they were chosen.
         None => plan.role.following.is_some(),
         Some(entry) if entry.head.kind == Kind::Dump => {
-            plan.progress.is_none() && plan.role.followed() == Some(entry.site)
+            plan.progress.is_none() && plan.role.followed() == Some(entry.site) && !plan.is_revoked(entry.site)?
         }
         Some(_) => matches!(plan.duty()?, Duty::Run(due) if due.id() == job.id()),
     };
-    if is_due { Ok(plan) } else { Err(Error::new(state::SERIALIZATION, "the step is no longer due").into()) }
+    let owner = plan.role.following.as_ref().map(|following| catalog::confined_role(&following.owner)).transpose()?;
+    if is_due && owner.is_none_or(|owner| owner == Ok(job.owner)) {
+        Ok(plan)
+    } else {
+        Err(Error::new(state::SERIALIZATION, "the step is no longer due").into())
+    }
 }
 
-/// The check `tables` of health names the tables that are refused.
+/// The report of this site names the tables that are refused.
 fn track_schemas() -> Result<()> {
     Role::read()?
         .shared_schemas()?

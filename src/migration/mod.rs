@@ -18,7 +18,7 @@
 
 pub mod author;
 mod entries;
-mod follow;
+pub mod follow;
 pub mod health;
 pub mod job;
 pub mod plan;

@@ -9,10 +9,10 @@ use crate::pg::scan::Visibility;
 use crate::pg::spi;
 use crate::replication::keyring;
 use gundb_core::migration::{Entry, Next, Position, Steps};
-use gundb_core::sync::filter::is_permanent;
-use gundb_core::{SiteId, quantity};
+use gundb_core::sync::filter::{SCHEMA_STREAM, is_permanent};
+use gundb_core::{SiteId, StreamId, quantity};
 use pgrx::pg_sys::Oid;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 pub enum Duty {
@@ -98,13 +98,21 @@ impl Plan {
         self.failure_of(job).is_some_and(|failure| !failure.is_passing)
     }
 
+    pub fn is_revoked(&self, site: SiteId) -> Result<bool> {
+        let revoked = || keyring::read(|keys| gundb_trust::revocation::gone(keys, BTreeSet::new()));
+        Ok(site != self.role.own && revoked()?.contains(&site))
+    }
+
+    /// Returns true if the site holds a step that it has not run.
+    pub fn is_behind(&self) -> bool {
+        self.role.followed().is_some_and(|author| !matches!(self.steps(author).next(self.position()), Next::Nothing))
+    }
+
     pub fn duty(&self) -> Result<Duty> {
         let Some(author) = self.role.followed() else {
             return Ok(Duty::Wait("its author has not answered yet".to_owned()));
         };
-        if author != self.role.own
-            && keyring::read(|keys| gundb_trust::revocation::gone(keys, BTreeSet::new()))?.contains(&author)
-        {
+        if self.is_revoked(author)? {
             return Ok(Duty::Stop(
                 "its author is revoked. Call gundb.follow_schema for another site, or for NULL".to_owned(),
             ));
@@ -153,9 +161,10 @@ impl Plan {
             (Some(table), _) if self.until() == Some(0) || dump.is_some_and(|dump| !is_among(dump)) => {
                 Duty::Stop(format!("only a database without tables takes a dump, and this one has {table}"))
             }
-            (Some(_), _) => steps
-                .fit(&shapes)
-                .map_or_else(|all| Duty::Stop(format!("its tables fit no step: {}", abridged(&all))), Duty::Start),
+            (Some(_), _) => match steps.fit(&shapes) {
+                Ok(position) => start_unless_ambiguous(steps, position),
+                Err(differences) => Duty::Stop(format!("its tables fit no step: {}", abridged(&differences))),
+            },
         })
     }
 
@@ -178,6 +187,24 @@ impl Plan {
         };
         Ok(owner.map_or_else(stop, run))
     }
+}
+
+/// Steps that add a column and drop it again leave no evidence, so the site may lack them and all between.
+fn start_unless_ambiguous(steps: &Steps, position: Position) -> Duty {
+    let mut earlier = steps.iter().map(|entry| entry.head.after.number).filter(|number| *number < position.number);
+    earlier.find(|number| !changes_tables(steps, *number, position.number)).map_or(Duty::Start(position), |number| {
+        Duty::Stop(format!("its tables fit both step {number} and step {}; give the option after", position.number))
+    })
+}
+
+/// Returns true if the tables after step `end` differ from those after step `start`.
+pub fn changes_tables(steps: &Steps, start: u32, end: u32) -> bool {
+    let mut ends = BTreeMap::new();
+    let between = steps.iter().filter(|entry| (start..end).contains(&entry.head.after.number));
+    for (name, change) in between.flat_map(|entry| &entry.head.tables) {
+        ends.entry(name).or_insert((&change.before, &change.after)).1 = &change.after;
+    }
+    ends.values().any(|(before, after)| before != after)
 }
 
 pub fn starting_at(position: Position) -> SchemaProgress {
@@ -206,5 +233,16 @@ fn has_caught_up() -> Result<bool> {
         let mut clocks =
             clocks.iter().map(|clock| clock.restrict_to_streams(is_permanent)).filter(|it| !it.is_empty()).peekable();
         Ok(if clocks.peek().is_some() { clocks.any(|clock| clock <= held) } else { catalog::peers()?.is_empty() })
+    })
+}
+
+/// Returns true if a peer is known to hold entries that have not arrived. One may replace the next step.
+pub fn are_entries_coming() -> Result<bool> {
+    spi::as_owner(|| {
+        let arrived = heads::clock(None, Visibility::Latest)?.join(&crate::apply::waiting_clock()?);
+        let stream = StreamId::of_name(SCHEMA_STREAM);
+        Ok(catalog::clocks_of_peers()?
+            .iter()
+            .any(|clock| clock.difference(&arrived).iter().any(|dot| dot.stream == stream)))
     })
 }

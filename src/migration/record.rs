@@ -2,11 +2,12 @@
 //!
 //! Must hold: a statement is recorded only once it has succeeded, and has changed something.
 
-use crate::catalog::{self, Following, SchemaNote};
+use crate::catalog;
 use crate::error::{Error, Result, state};
 use crate::migration::plan::Plan;
 use crate::migration::role::Role;
-use crate::migration::{author, script};
+use crate::migration::script::{self, Runner};
+use crate::migration::{author, status};
 use crate::pg::parser::{self, Statement, Target};
 use crate::pg::{boundary, guc, spi, wal, written};
 use crate::settings;
@@ -15,8 +16,6 @@ use crate::tracking::options::ranges;
 use pgrx::pg_sys::{Oid, ProcessUtilityContext};
 use std::cell::Cell;
 
-/// The beginnings of the tags of DDL.
-const VERBS: [&str; 7] = ["CREATE ", "ALTER ", "DROP ", "COMMENT", "GRANT", "REVOKE", "SELECT INTO"];
 /// The ends of the tags of DDL that is each site's own business.
 const OF_SERVER: [&str; 14] = [
     "ROLE",
@@ -34,6 +33,7 @@ const OF_SERVER: [&str; 14] = [
     "EVENT TRIGGER",
     "ALTER EXTENSION",
 ];
+const REFRESH: &str = "REFRESH MATERIALIZED VIEW";
 const TO_KEEP_LOCAL: &str = " To change only this site, first run SET gundb.share_ddl = off;";
 
 thread_local! {
@@ -60,7 +60,7 @@ impl Recording {
 
 /// Notes a table that a statement has written.
 pub fn note_write(table: Oid) {
-    if settings::share_ddl() == Some(true) {
+    if settings::share_ddl() == Some(true) || script::running() == Some(Runner::Author) {
         transaction::with(|t| {
             let written = &mut t.step.get_or_insert_default().written;
             written.extend((!written.contains(&table)).then_some(table));
@@ -74,8 +74,11 @@ pub fn before<'a>(
     text: impl Fn() -> &'a str,
     context: ProcessUtilityContext::Type,
 ) -> Result<Option<Recording>> {
-    if script::is_running() {
+    if let Some(runner) = script::running() {
         statement.clear_concurrent();
+        if runner == Runner::Follower {
+            statement.remove_missing_grantees();
+        }
         return Ok(None);
     }
     if statement.controls_transaction() || !is_of_client(context) {
@@ -85,9 +88,15 @@ pub fn before<'a>(
     if tag == "DO" {
         return Ok(Some(Recording::Block(DO_DEPTH.replace(parser::call_depth() + 2))));
     }
-    let is_ddl = VERBS.iter().any(|verb| tag.starts_with(verb)) && !OF_SERVER.iter().any(|noun| tag.ends_with(noun));
-    if !is_ddl || statement.only_restarts_sequence() || !is_watched()? || !is_shared(statement)? {
+    let is_ddl =
+        statement.is_ddl() && !OF_SERVER.iter().any(|noun| tag.ends_with(noun)) && !statement.only_restarts_sequence();
+    // Only the first refresh of a view is shared.
+    let is_refresh = tag == REFRESH && settings::share_ddl() == Some(true);
+    if !(is_ddl || is_refresh) || !is_watched()? || !is_shared(statement)? {
         return Ok(None);
+    }
+    if is_unrecorded_at_author()? {
+        return Ok(Some(Recording::Ddl(0)));
     }
     // Applications repeat statements with IF NOT EXISTS at each start, and a view of a temporary table is temporary.
     let may_be_harmless = tag == "CREATE VIEW" || text().to_uppercase().contains("EXISTS");
@@ -108,11 +117,18 @@ pub fn after(recording: Recording, statement: Statement, text: &str) -> Result<(
         Recording::Block(outer) => DO_DEPTH.set(outer),
         Recording::Ddl(before) if before == written::counter() && !statement.is_concurrent() => {}
         Recording::Ddl(_) => spi::with_latest_snapshot(|| {
-            if statement.created_view()?.map(is_shared_relation).transpose()? != Some(false) {
-                refuse_unfit(statement)?;
-                author::add_to_step(script::part(vec![text.to_owned()])?);
+            if statement.created_view()?.map(|view| is_shared_relation(statement, view)).transpose()? == Some(false) {
+                return Ok(());
             }
-            Ok(())
+            if is_unrecorded_at_author()? {
+                let message = format!("this {} does not reach the sites that follow this one", statement.tag());
+                return boundary::warning_with_hint(
+                    message,
+                    "Use gundb.migrate(), or set gundb.share_ddl to on or off.",
+                );
+            }
+            refuse_unfit(statement)?;
+            script::part(vec![text.to_owned()]).map(author::add_to_step)
         })?,
     }
     Ok(())
@@ -126,7 +142,7 @@ fn is_of_client(context: ProcessUtilityContext::Type) -> bool {
     }
 }
 
-/// Returns true if the DDL of this session is to be recorded or refused.
+/// Returns true if the DDL of this session is to be recorded, refused or warned of.
 fn is_watched() -> Result<bool> {
     let setting = settings::share_ddl();
     if setting == Some(false) || wal::is_in_recovery() || catalog::find_extension()?.is_none() {
@@ -143,8 +159,12 @@ fn is_watched() -> Result<bool> {
         }
         return Ok(false);
     }
-    let is_follower = |role: Role| role.followed() != Some(role.own);
-    Ok(setting.is_some() || Following::read()?.is_some() && is_follower(Role::read()?))
+    let is_concerned = |role: Role| Ok(role.following.is_some() || status::has_followers(role.own)?);
+    if setting.is_none() && Plan::is_needed()? { is_concerned(Role::read()?) } else { Ok(setting.is_some()) }
+}
+
+fn is_unrecorded_at_author() -> Result<bool> {
+    Ok(settings::share_ddl().is_none() && Role::read()?.following.is_none())
 }
 
 fn refuse_unfit(statement: Statement) -> Result<()> {
@@ -164,7 +184,7 @@ fn is_shared(statement: Statement) -> Result<bool> {
     for target in statement.targets()? {
         verdicts.push(match target {
             Target::Relation(None) => continue,
-            Target::Relation(Some(relation)) => is_shared_relation(relation)?,
+            Target::Relation(Some(relation)) => is_shared_relation(statement, relation)?,
             Target::New { schema, name } => {
                 is_shared_schema(&schema) && !(statement.tag() == "CREATE SEQUENCE" && ranges::travels(&schema, &name)?)
             }
@@ -173,7 +193,7 @@ fn is_shared(statement: Statement) -> Result<bool> {
             Target::Other(schema) => schema.as_deref().is_none_or(is_shared_schema),
         });
     }
-    if verdicts.contains(&true) && verdicts.contains(&false) {
+    if verdicts.contains(&true) && verdicts.contains(&false) && settings::share_ddl().is_some() {
         let message = format!("cannot run {} for objects of the schema and of this site at once", statement.tag());
         let hint = "Name temporary objects, streams and views of gundb in a statement of their own.";
         return Err(Error::new(state::FEATURE_NOT_SUPPORTED, message).hint(hint).into());
@@ -181,7 +201,7 @@ fn is_shared(statement: Statement) -> Result<bool> {
     Ok(verdicts.contains(&true))
 }
 
-fn is_shared_relation(relation: Oid) -> Result<bool> {
+fn is_shared_relation(statement: Statement, relation: Oid) -> Result<bool> {
     let Some(facts) = catalog::relation_facts(relation)? else { return Ok(false) };
     if facts.is_of_gundb && settings::share_ddl() == Some(true) {
         boundary::notice(format!(
@@ -190,7 +210,8 @@ fn is_shared_relation(relation: Oid) -> Result<bool> {
         ))?;
     }
     let travels = facts.is_sequence && ranges::travels(&facts.schema, &facts.name)?;
-    Ok(is_shared_schema(&facts.schema) && !facts.is_only_here && !facts.is_of_gundb && !travels)
+    let is_routine = facts.is_populated && statement.tag() == REFRESH;
+    Ok(is_shared_schema(&facts.schema) && !is_routine && !facts.is_only_here && !facts.is_of_gundb && !travels)
 }
 
 fn is_shared_schema(name: &str) -> bool {

@@ -29,7 +29,8 @@ impl Role {
         let schemas = schemas.map(|schema| Rules::read(&schema).map(|rules| (schema, rules))).collect::<Result<_>>()?;
         let mut role = Role { own, following: Following::read()?, schemas };
         if let Some(following) = role.following.as_mut().filter(|following| following.author.is_none()) {
-            following.author = keyring::read(|keys| gundb_trust::site_of_peer(keys, &following.name))?.map(|site| site.0);
+            following.author =
+                keyring::read(|keys| gundb_trust::site_of_peer(keys, &following.name))?.map(|site| site.0);
         }
         if role.followed().is_some_and(|author| role.has_succeeded(author)) {
             role.following = None;

@@ -31,13 +31,20 @@ const SETTINGS: [&CStr; 13] = [
     c"xmloption",
 ];
 
-thread_local! {
-    static IS_RUNNING: Cell<bool> = const { Cell::new(false) };
+/// The site at which a script runs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Runner {
+    Author,
+    Follower,
 }
 
-/// Returns true within [`run`].
-pub fn is_running() -> bool {
-    IS_RUNNING.get()
+thread_local! {
+    static RUNNING: Cell<Option<Runner>> = const { Cell::new(None) };
+}
+
+/// Returns None outside of [`run`].
+pub fn running() -> Option<Runner> {
+    RUNNING.get()
 }
 
 /// Returns statements with the session's settings.
@@ -69,14 +76,14 @@ pub fn parse(script: &str) -> Result<Part> {
 }
 
 /// Calls `each` with the statements of a part, under its settings.
-pub fn run(part: &Part, mut each: impl FnMut(&str) -> Result<()>) -> Result<()> {
+pub fn run(part: &Part, runner: Runner, mut each: impl FnMut(&str) -> Result<()>) -> Result<()> {
     struct Running;
     impl Drop for Running {
         fn drop(&mut self) {
-            IS_RUNNING.set(false);
+            RUNNING.set(None);
         }
     }
-    IS_RUNNING.set(true);
+    RUNNING.set(Some(runner));
     let _running = Running;
     // Its end also takes back all that is set below, or by a statement.
     let _away = home::away();

@@ -103,6 +103,13 @@ impl Statement {
         unsafe { CStr::from_ptr(pg_sys::GetCommandTagName(pg_sys::CreateCommandTag(self.0))) }.to_str().unwrap_or("")
     }
 
+    pub fn is_ddl(self) -> bool {
+        let tag = self.tag();
+        ["CREATE ", "ALTER ", "DROP ", "COMMENT", "GRANT", "REVOKE", "SELECT INTO"]
+            .iter()
+            .any(|verb| tag.starts_with(verb))
+    }
+
     /// Returns true for BEGIN, COMMIT, SAVEPOINT and the like.
     pub fn controls_transaction(self) -> bool {
         self.kind() == T_TransactionStmt
@@ -150,6 +157,27 @@ impl Statement {
         self.concurrent_flag().into_iter().for_each(|flag| unsafe { *flag = false });
     }
 
+    /// Takes the roles that do not exist out of a GRANT or a REVOKE, and returns their names.
+    pub fn remove_missing_grantees(self) -> Vec<String> {
+        // SAFETY: as above. Only a role that is given by its name has one.
+        unsafe {
+            let grant = match self.kind() {
+                T_GrantStmt => self.0.cast::<pg_sys::GrantStmt>(),
+                T_AlterDefaultPrivilegesStmt => self.node::<pg_sys::AlterDefaultPrivilegesStmt>().action,
+                _ => return Vec::new(),
+            };
+            let mut missing = Vec::new();
+            for role in Vec::from_iter(elements((*grant).grantees)) {
+                let name = (*role.cast::<pg_sys::RoleSpec>()).rolename;
+                if !name.is_null() && pg_sys::get_role_oid(name, true) == Oid::INVALID {
+                    missing.push(text(name));
+                    (*grant).grantees = pg_sys::list_delete_ptr((*grant).grantees, role);
+                }
+            }
+            missing
+        }
+    }
+
     /// Returns the view that the statement has created, which may have become a temporary one.
     pub fn created_view(self) -> Result<Option<Oid>> {
         // SAFETY: as above.
@@ -172,6 +200,7 @@ impl Statement {
                 T_ViewStmt => new(self.node::<pg_sys::ViewStmt>().view),
                 T_AlterTableStmt => existing(self.node::<pg_sys::AlterTableStmt>().relation),
                 T_AlterSeqStmt => existing(self.node::<pg_sys::AlterSeqStmt>().sequence),
+                T_RefreshMatViewStmt => existing(self.node::<pg_sys::RefreshMatViewStmt>().relation),
                 T_IndexStmt => existing(self.node::<pg_sys::IndexStmt>().relation),
                 T_CreateTrigStmt => existing(self.node::<pg_sys::CreateTrigStmt>().relation),
                 T_RuleStmt => existing(self.node::<pg_sys::RuleStmt>().relation),

@@ -3,13 +3,17 @@
 //! PostgreSQL has no hook for sequences. The planner gets a copy of the query, so nothing that is stored or dumped
 //! names the substitute, and a plan that calls it is made again when it is dropped.
 //!
+//! It also shows a guard the functions of users in the statements of the program `gundb`.
+//!
 //! The hook calls the next one without a Rust guard in between, so that errors keep all their fields.
 //!
 //! Unsafe: the hook, query trees, catalog caches.
 
+use crate::error::Result;
 use crate::pg::{boundary, kept_plans};
-use core::ffi::{c_char, c_int, c_void};
+use core::ffi::{CStr, c_char, c_int, c_void};
 use pgrx::pg_sys::{self, Datum, Node, NodeTag, Oid, ParamListInfo, PlannedStmt, Query};
+use std::sync::OnceLock;
 
 /// Oid of the language C, for which pgrx has no constant.
 const LANGUAGE_C: u32 = 13;
@@ -28,12 +32,19 @@ unsafe extern "C-unwind" {
     fn query_tree_walker(query: *mut Query, visit: Visitor, context: *mut c_void, flags: c_int) -> bool;
     #[cfg_attr(not(feature = "pg15"), link_name = "expression_tree_walker_impl")]
     fn expression_tree_walker(node: *mut Node, visit: Visitor, context: *mut c_void) -> bool;
+    fn check_functions_in_node(
+        node: *mut Node,
+        check: unsafe extern "C-unwind" fn(Oid, *mut c_void) -> bool,
+        context: *mut c_void,
+    ) -> bool;
 }
 
 static mut PREVIOUS: pg_sys::planner_hook_type = None;
+static GUARD: OnceLock<fn(Oid) -> Result<()>> = OnceLock::new();
 
 /// Installs the hook.
-pub fn register() {
+pub fn register(guard: fn(Oid) -> Result<()>) {
+    GUARD.get_or_init(|| guard);
     kept_plans::register();
     // SAFETY: called from _PG_init.
     unsafe {
@@ -50,6 +61,10 @@ unsafe extern "C-unwind" fn plan(
 ) -> *mut PlannedStmt {
     // SAFETY: the planner may change its query; an error unwinds frames that have nothing to drop.
     unsafe {
+        let name = pg_sys::application_name;
+        if text == pg_sys::debug_query_string && !name.is_null() && CStr::from_ptr(name) == c"gundb" {
+            show_functions(query.cast(), core::ptr::null_mut());
+        }
         let mut calls_setval = false;
         visit(query.cast(), (&raw mut calls_setval).cast());
         kept_plans::set_options(options);
@@ -64,6 +79,41 @@ unsafe extern "C-unwind" fn plan(
         }
         (*planned).dependsOnRole |= calls_setval;
         planned
+    }
+}
+
+/// Calls the guard with each function below a node that belongs to a lesser role, also those of operators and casts.
+unsafe extern "C-unwind" fn show_functions(node: *mut Node, context: *mut c_void) -> bool {
+    unsafe extern "C-unwind" fn show(function: Oid, _: *mut c_void) -> bool {
+        if let Some(guard) = GUARD.get().filter(|_| function.to_u32() >= pg_sys::FirstNormalObjectId) {
+            // SAFETY: an error unwinds frames that have nothing to drop.
+            unsafe { boundary::entry(|| if is_of_lesser_role(function) { guard(function) } else { Ok(()) }) };
+        }
+        false
+    }
+    // SAFETY: each node is read as what its tag says.
+    unsafe {
+        match node.as_ref().map(|node| node.type_) {
+            None => false,
+            Some(NodeTag::T_Query) => query_tree_walker(node.cast(), show_functions, context, 0),
+            Some(_) => {
+                check_functions_in_node(node, show, context) || expression_tree_walker(node, show_functions, context)
+            }
+        }
+    }
+}
+
+/// Returns true if the owner of a function lacks the rights of the current role.
+fn is_of_lesser_role(function: Oid) -> bool {
+    // SAFETY: catalog cache lookups; the tuple is released once it has been read.
+    unsafe {
+        let tuple = pg_sys::SearchSysCache1(pg_sys::SysCacheIdentifier::PROCOID as c_int, function.into());
+        if tuple.is_null() {
+            return false;
+        }
+        let owner = (*pg_sys::GETSTRUCT(tuple).cast::<pg_sys::FormData_pg_proc>()).proowner;
+        pg_sys::ReleaseSysCache(tuple);
+        !pg_sys::has_privs_of_role(owner, pg_sys::GetUserId())
     }
 }
 

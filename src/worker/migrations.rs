@@ -4,7 +4,7 @@ use crate::apply;
 use crate::catalog::{self, OutstandingStep, SchemaNote, StepFailure};
 use crate::error::Result;
 use crate::log::{restore, run};
-use crate::migration::plan::{Duty, Job, Plan};
+use crate::migration::plan::{Duty, Job, Plan, are_entries_coming};
 use crate::migration::status::{Report, State};
 use crate::state::place::{Standing, standing};
 use crate::worker::child::Child;
@@ -13,7 +13,6 @@ use crate::worker::transaction::transaction;
 use gundb_core::retry::Backoff;
 use gundb_core::sync::filter::{SCHEMA_STREAM, SYSTEM_STREAM};
 use std::time::{Duration, Instant};
-use uuid::Uuid;
 
 /// Time between a definition and the next look, and after a look that has failed.
 const SOON: Duration = Duration::from_millis(500);
@@ -21,6 +20,10 @@ const SOON: Duration = Duration::from_millis(500);
 const WHILE_OPEN: Duration = Duration::from_secs(5);
 const WHILE_DONE: Duration = Duration::from_secs(600);
 const RETRY_MAX: Duration = Duration::from_secs(300);
+/// Maximum time for which a step waits for the rest of an exchange.
+const ARRIVING_MS: u64 = 30_000;
+/// Number of attempts from which a process that cannot start or end is a failure of its step.
+const ATTEMPTS_MAX: u32 = 3;
 
 #[derive(Default)]
 pub struct Migrations {
@@ -36,6 +39,7 @@ struct Attempts {
     child: Option<Child>,
     next: Instant,
     backoff: Backoff,
+    count: u32,
     /// The reason for a failure of the last attempt, unless its process has noted one.
     fallback: Option<&'static str>,
 }
@@ -48,6 +52,8 @@ struct Look {
     has_failure: bool,
     /// True if events no longer wait for a step.
     is_lifted: bool,
+    /// False while events that may call the job off are about to be stored.
+    may_start: bool,
     pause: Option<Duration>,
 }
 
@@ -65,7 +71,7 @@ impl Migrations {
         let has_ended = self.current.as_mut().is_some_and(Attempts::has_just_ended);
         let has_changed = self.peers_generation.replace(peers_generation) != Some(peers_generation);
         if has_ended || has_changed || self.look_at.is_some_and(|at| at <= now) {
-            let ended = self.current.as_ref().and_then(|it| Some((it.job.id(), it.fallback?)));
+            let ended = self.current.as_ref().and_then(Attempts::failure);
             let is_running = self.current.as_ref().is_some_and(|it| it.child.is_some());
             self.look_at = match chore("follow the schema", || look(ended, is_running))? {
                 Some(look) => self.act(look)?,
@@ -76,7 +82,7 @@ impl Migrations {
     }
 
     /// Returns the time of the next look.
-    fn act(&mut self, Look { job, has_failure, is_lifted, pause }: Look) -> Result<Option<Instant>> {
+    fn act(&mut self, Look { job, has_failure, is_lifted, may_start, pause }: Look) -> Result<Option<Instant>> {
         if is_lifted {
             transaction(apply::retry)?;
         }
@@ -97,11 +103,12 @@ impl Migrations {
                     child: None,
                     next: now,
                     backoff: Backoff::default(),
+                    count: 0,
                     fallback: None,
                 });
             }
         }
-        if let Some(current) = self.current.as_mut().filter(|current| current.child.is_none()) {
+        if let Some(current) = self.current.as_mut().filter(|current| may_start && current.child.is_none()) {
             current.start_if_due(now);
             look_at = if current.child.is_some() { look_at } else { look_at.min(Some(current.next)) };
         }
@@ -110,6 +117,11 @@ impl Migrations {
 }
 
 impl Attempts {
+    fn failure(&self) -> Option<StepFailure> {
+        let reason = self.fallback?.to_owned();
+        Some(StepFailure { entry: self.job.id(), reason, statement: None, is_passing: self.count < ATTEMPTS_MAX })
+    }
+
     fn start_if_due(&mut self, now: Instant) {
         if self.next <= now {
             self.child = Child::start("gundb migration", "gundb_migration_main", self.job.owner);
@@ -128,12 +140,13 @@ impl Attempts {
     /// A step that keeps failing holds its locks for at most a quarter of the time.
     fn put_off(&mut self, lasted: Duration, fallback: &'static str) {
         self.next = Instant::now() + self.backoff.failed(Duration::ZERO, RETRY_MAX).max(3 * lasted);
+        self.count += 1;
         self.fallback = Some(fallback);
     }
 }
 
-/// `ended` is the job of the last attempt, with the reason to note if it is still due.
-fn look(ended: Option<(Uuid, &str)>, is_running: bool) -> Result<Look> {
+/// `ended` is the failure to note if the job of the last attempt is still due.
+fn look(ended: Option<StepFailure>, is_running: bool) -> Result<Look> {
     // Read first, so that the plan has the step that has set the mark.
     let mark = OutstandingStep::read()?;
     if mark.is_none() && !Plan::is_needed()? {
@@ -144,25 +157,15 @@ fn look(ended: Option<(Uuid, &str)>, is_running: bool) -> Result<Look> {
     }
     let mut plan = Plan::begin()?;
     let duty = plan.duty()?;
-    if let (Duty::Run(job), Some((entry, reason))) = (&duty, ended)
-        && job.id() == entry
-        && plan.failure_of(job).is_none()
+    if let (Duty::Run(job), Some(ended)) = (&duty, ended)
+        && job.id() == ended.entry
+        && plan.failure_of(job).is_none_or(|noted| noted.reason == ended.reason)
     {
-        plan.failure
-            .insert(StepFailure { entry, reason: reason.to_owned(), statement: None, is_passing: true })
-            .write()?;
+        plan.failure.insert(ended).write()?;
     }
-    let passing = OutstandingStep { blocks_since_ms: None };
-    let new_mark = match &duty {
-        Duty::Run(job) if !plan.has_failed(job) => mark.filter(|mark| mark.blocks(run::now_ms())).or(Some(passing)),
-        Duty::Run(_) | Duty::Stop(_) => Some(passing),
-        _ => None,
-    };
-    let blocks = |mark: Option<OutstandingStep>| mark.is_some_and(|mark| mark != passing);
-    if new_mark != mark {
-        OutstandingStep::replace(mark, new_mark)?;
-    }
-    let is_lifted = blocks(mark) && !blocks(new_mark);
+    let is_lifted = update_mark(&plan, &duty, mark)?;
+    let is_fresh = mark.and_then(|it| it.blocks_since_ms).is_some_and(|ms| ms.abs_diff(run::now_ms()) < ARRIVING_MS);
+    let may_start = !is_lifted && !(is_fresh && are_entries_coming()?);
     let report = Report::of(&plan, &duty)?;
     // A copy must not write in the name of its original.
     let is_final = !is_running && !is_lifted && standing()? == Standing::Settled;
@@ -170,11 +173,27 @@ fn look(ended: Option<(Uuid, &str)>, is_running: bool) -> Result<Look> {
         report.publish(plan.role.own)?;
     }
     let pause = match report.state {
-        _ if is_lifted || matches!(duty, Duty::Wait(_)) => SOON,
+        _ if !may_start || matches!(duty, Duty::Wait(_)) => SOON,
         State::Done | State::Unknown if is_final => WHILE_DONE,
         _ => WHILE_OPEN,
     };
     let job = if let Duty::Run(job) = duty { Some(job) } else { None };
     let has_failure = job.as_ref().is_some_and(|job| plan.failure_of(job).is_some());
-    Ok(Look { job, has_failure, is_lifted, pause: Some(pause) })
+    Ok(Look { job, has_failure, is_lifted, may_start, pause: Some(pause) })
+}
+
+/// Notes whether a step is outstanding. Returns true if events have waited for one, and no longer do.
+fn update_mark(plan: &Plan, duty: &Duty, mark: Option<OutstandingStep>) -> Result<bool> {
+    let open = OutstandingStep { blocks_since_ms: None };
+    if matches!(duty, Duty::Run(job) if !plan.has_failed(job))
+        && mark.is_some_and(|mark| mark.blocks(run::now_ms()))
+        && plan.role.followed().map(catalog::is_revocation_waiting).transpose()? != Some(true)
+    {
+        return Ok(false);
+    }
+    let new = (matches!(duty, Duty::Run(_) | Duty::Stop(_)) && plan.is_behind()).then_some(open);
+    if new != mark {
+        OutstandingStep::replace(mark, new)?;
+    }
+    Ok(mark.is_some_and(|mark| mark != open))
 }

@@ -13,6 +13,7 @@ SELECT FROM gundb.track_schema(options => '{"*": {"sequences": ["receipt_*"]}}')
 SELECT gundb.migrate(E'\uFEFFBEGIN;\r\nCREATE TABLE color (id int PRIMARY KEY);\r\nCREATE INDEX CONCURRENTLY ON color (id); SET search_path = pg_temp; COMMIT;');
 SELECT "table" FROM gundb.tracked_table ORDER BY stream;
 SELECT gundb.migrate('ALTER TABLE product ADD cents int; SELECT 1 / 0');
+SELECT gundb.migrate('CREATE TABLE tag (id float PRIMARY KEY); INSERT INTO tag VALUES (random())');
 SELECT gundb.migrate(NULL);
 SELECT gundb.migrate('-- nothing');
 SELECT gundb.migrate('SELECT 1; COMMIT; SELECT 2');
@@ -49,8 +50,10 @@ END $$;
 CREATE INDEX CONCURRENTLY by_price ON product (price);
 DROP INDEX CONCURRENTLY by_price;
 INSERT INTO schema_migrations VALUES ('6');
+CREATE MATERIALIZED VIEW total AS SELECT 1 WITH NO DATA \; REFRESH MATERIALIZED VIEW total;
 
 -- None of these is a step.
+REFRESH MATERIALIZED VIEW total;
 UPDATE schema_migrations SET version = version;
 CREATE UNIQUE INDEX CONCURRENTLY invalid ON product (price);
 DROP INDEX invalid;

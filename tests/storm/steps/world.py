@@ -29,7 +29,8 @@ CHANGES = [
     "ALTER TABLE item ADD c{n} int DEFAULT {n}",
     "ALTER TABLE item ADD c{n} int; UPDATE item SET c{n} = id * {n} WHERE c{n} IS NULL",
     "CREATE INDEX i{n} ON item (n)",
-    "CREATE TABLE t{n} (id int PRIMARY KEY); INSERT INTO t{n} VALUES (1); SELECT FROM gundb.track_schema()",
+    """CREATE TABLE t{n} (id float PRIMARY KEY); SELECT gundb.once('{n}', 'INSERT INTO t{n} VALUES (random())');
+       SELECT FROM gundb.track_schema()""",
     "CREATE INDEX i{n} ON item (sold); SELECT gundb.once('{n}', 'UPDATE item SET sold = sold + 1 WHERE id = 0')",
     "ALTER TABLE item RENAME {column} TO c{n}",
     "ALTER TABLE item ALTER {column} TYPE bigint, ADD CONSTRAINT k{n} CHECK (n >= 0)",
@@ -113,7 +114,7 @@ class World:
         number, columns = self.counts["steps"], author.ask(COLUMNS)
         change = dice.pick("change", [one for one in CHANGES if columns or "{column}" not in one])
         change = change.format(n=number, column=dice.pick("column", columns or [""]))
-        self.sold += "gundb.once" in change
+        self.sold += "sold + 1" in change
         if is_script or dice.chance("script", 50):
             self.scripts.append(number)
             script = f"{change}; INSERT INTO runs VALUES ({number}); SELECT pg_advisory_xact_lock({number})"

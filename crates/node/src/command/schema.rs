@@ -124,7 +124,7 @@ pub(super) fn await_tables(context: &Context, connection: &Connection, patience:
         }
         connection.await_news()?;
     }
-    let skipped = "SELECT 'skipped, with all like it: ' || pg_catalog.jsonb_array_elements_text(value->'skipped')
+    let skipped = "SELECT 'skipped, with all like it: ' || pg_catalog.jsonb_array_elements_text(value->'skipped'::text)
                      FROM gundb.schema_note WHERE name = 'progress'";
     connection.each(skipped, &[], |row| row.text(0).map(|line| context.warn(line)))?;
     let counts = "SELECT pg_catalog.format('%s of %s shared tables have their rows', pg_catalog.count(begun_at), pg_catalog.count(*))

@@ -17,7 +17,7 @@ const SCHEMA: &str = "
     CREATE TABLE runs (step text);
     INSERT INTO product (title, price) VALUES ('lamp', 40); INSERT INTO django_migrations (name) VALUES ('first');
     CREATE MATERIALIZED VIEW total AS SELECT sum(price) FROM product;
-    GRANT SELECT ON product TO reader;
+    GRANT SELECT ON product TO reader, pg_monitor;
     SELECT gundb.track_schema(skip => '{runs}');
     ALTER TABLE product RENAME title TO name;
     RESET ROLE";
@@ -104,6 +104,7 @@ async fn follower_that_was_cut_off_runs_each_step_among_its_events() {
     let Pair { hub, north, .. } = &pair;
     assert_eq!(north.value("SELECT concat(name, sum) FROM django_migrations, total").await, "first40");
     has(north.rows(HEALTH).await.concat().concat(), "role \"reader\" does not exist");
+    assert_eq!(north.value("SELECT has_table_privilege('pg_monitor', 'product', 'SELECT')").await, "t");
     assert_eq!(north.refusal("CREATE INDEX ON product (price)").await, "55000");
     north.run("CREATE TABLE IF NOT EXISTS product (); CREATE TEMP TABLE scratch ()").await;
 
@@ -144,6 +145,22 @@ async fn follower_that_was_cut_off_runs_each_step_among_its_events() {
     has(hub.value(rows).await, "cup,3,300,1,cup");
     assert_eq!(north.number("INSERT INTO django_migrations (name) VALUES ('next') RETURNING id").await, 3);
     assert_eq!(north.value("INSERT INTO color VALUES (2) RETURNING since = '2027-01-01 00:00Z'").await, "t");
+
+    // A step that was replaced before it arrived does not run.
+    pair.cut().await;
+    pair.replace(pair.migrate("INSERT INTO runs VALUES ('wrong')").await, "INSERT INTO runs VALUES ('right')").await;
+    pair.heal().await;
+    pair.until_north("7 done").await;
+    // Steps that leave the tables as they were are not taken for done.
+    north.run("SELECT gundb.follow_schema(NULL)").await;
+    pair.migrate("ALTER TABLE product ADD passing int; INSERT INTO runs VALUES ('passing')").await;
+    pair.migrate("ALTER TABLE product DROP passing").await;
+    until(north, "SELECT max(step) = 9 FROM gundb.migration").await;
+    north.run("SELECT gundb.follow_schema('hub', 'shop')").await;
+    pair.until_north("9 done").await;
+    assert_eq!(north.value(RUNS).await, "right passing");
+    let unrecorded = pair.servers[0].client("psql").args(["-Xc", "CREATE INDEX ON product (cents)", "hub"]).output();
+    has(String::from_utf8(unrecorded.unwrap().stderr).unwrap(), "does not reach the sites that follow");
 
     north.run("CREATE DATABASE copy TEMPLATE template0").await;
     restore(&pair.servers[1], "copy", &dump(&pair.servers[1], "north"));
@@ -208,26 +225,46 @@ async fn script_has_only_the_rights_of_the_owner_and_needs_the_signature() {
     let tamper = async |change: &str| {
         let trigger = "ALTER TABLE tracked.gundb_schema DISABLE TRIGGER gundb_guard";
         let of_step = format!("(w.meta->>'head')::jsonb #>> '{{after,number}}' = '{}'", step - 1);
-        north.run(&format!("{trigger}; UPDATE tracked.gundb_schema s SET {change} FROM whole w WHERE w.id = s.id AND {of_step}")).await;
+        north
+            .run(&format!(
+                "{trigger}; UPDATE tracked.gundb_schema s SET {change} FROM whole w WHERE w.id = s.id AND {of_step}"
+            ))
+            .await;
         north.run("REVOKE pg_read_server_files FROM shop; SELECT gundb.follow_schema('hub', 'shop')").await;
     };
     tamper("data = replace(w.data::text, 'signed', 'altered')::jsonb").await;
     until_says(north, HEALTH, "not the one that its author has signed").await;
-    for meta in [r#"w.meta || '{"gundb.forgotten": ""}'"#, "w.meta - 'signature'", "replace(w.meta::text, 'tables', 'Tables')::jsonb"] {
+    for meta in [
+        r#"w.meta || '{"gundb.forgotten": ""}'"#,
+        "w.meta - 'signature'",
+        "replace(w.meta::text, 'tables', 'Tables')::jsonb",
+    ] {
         tamper(&format!("data = w.data, meta = {meta}")).await;
         until_says(north, HEALTH, "CRITICAL Site north cannot follow the schema: step 2 has not arrived whole").await;
     }
     // Another site's copy does not count either.
-    north.run("INSERT INTO tracked.gundb_schema (id, type, data, meta) SELECT id, type, data, meta FROM whole").await;
+    north.run("INSERT INTO tracked.gundb_schema (type, data, meta) SELECT type, data, meta FROM whole").await;
     pair.assert_data_flows().await;
     assert_eq!(north.value(RUNS).await, "");
     pair.replace(step, "INSERT INTO runs VALUES ('again')").await;
     pair.until_north("2 done").await;
-    hub.run("INSERT INTO tracked.gundb_schema (type, data, meta) SELECT type, data, meta FROM tracked.gundb_schema").await;
+    hub.run("INSERT INTO tracked.gundb_schema (type, data, meta) SELECT type, data, meta FROM tracked.gundb_schema")
+        .await;
     hub.run("SELECT gundb.revert('gundb_schema', ARRAY(SELECT DISTINCT id FROM tracked.gundb_schema))").await;
     pair.migrate("INSERT INTO runs VALUES ('last')").await;
     pair.until_north("3 done").await;
     assert_eq!(north.value(RUNS).await, "again last");
+
+    pair.migrate(
+        "CREATE FUNCTION same(oid, regclass) RETURNS boolean RETURN true;
+         CREATE OPERATOR = (FUNCTION = same, LEFTARG = oid, RIGHTARG = regclass)",
+    )
+    .await;
+    pair.until_north("4 done").await;
+    has(pair.at(1).fails(&["table", "advise", "public"]).1, "does not call function public.same");
+    pair.migrate("SELECT pg_terminate_backend(pg_backend_pid()) WHERE current_user = 'shop'").await;
+    pair.until_north("failed step 5 fails with the end of its process").await;
+    pair.assert_data_flows().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -236,7 +273,8 @@ async fn step_runs_once_through_kills_and_restores_of_its_author() {
     let backup = pair.restart_hub(None).await;
     pair.north.run("SELECT pg_advisory_lock(1)").await;
     pair.migrate("INSERT INTO runs VALUES ('one'); SELECT pg_advisory_xact_lock(1)").await;
-    until(&pair.north, &format!("SELECT count(pg_terminate_backend(pid)) = 1 {MIGRATOR} AND wait_event = 'advisory'")).await;
+    until(&pair.north, &format!("SELECT count(pg_terminate_backend(pid)) = 1 {MIGRATOR} AND wait_event = 'advisory'"))
+        .await;
     until_says(&pair.north, HEALTH, "WARNING Site north waits for the schema: step 1 is put off").await;
     until(&pair.north, &format!("SELECT count(*) = 1 {MIGRATOR} AND wait_event = 'advisory'")).await;
     pair.servers[1].stop(Stop::Immediate);
