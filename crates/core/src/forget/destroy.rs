@@ -8,7 +8,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 use super::hide::Naming;
+use super::request::named_by;
 use super::{Content, Keep, Log, LogMut, Order, Progress, Record, Request, is_order, is_shortened, originals_of};
+use crate::fold::{REVERTED, reverts_of};
+use crate::members::restored_ms;
+use crate::tracked::CARRIED;
 use crate::{Dot, Event};
 
 /// The events that an order names, the orders that name them, and the originals of both.
@@ -76,6 +80,26 @@ impl Concerned {
         let is_of_other_key = |event: &Event| event.key.is_some() && event.key != request.first.key;
         request.first.key.is_some()
             && self.originals.values().any(|event| is_of_other_key(event) && untrusted.contains(&event.id))
+    }
+
+    /// Returns true if a restore of the request has missed originals: its site had dropped them, or not got them yet.
+    pub fn has_unrestored<L: Log>(&self, log: &L, request: &Request) -> Result<bool, L::Error> {
+        let is_held = |id: &Uuid| log.events_of_ids(request.first.dot.stream, &[*id].into()).map(|all| !all.is_empty());
+        if self.originals.is_empty() || restored_ms(log, [request])?.is_none() {
+            return Ok(false);
+        }
+        // A carried row is restored in place of the events for which it stands.
+        let carried_until =
+            named_by(log, &request.records)?.iter().filter(|it| it.kind == CARRIED).map(|it| it.hlc).max();
+        let of_others = self.named_by(&self.records, |other| other.request != request.first.request);
+        for event in self.originals.values().filter(|event| Some(event.hlc) > carried_until) {
+            let has_content = !is_order(event) && ![REVERTED, CARRIED].contains(&event.kind.as_str());
+            // A restore reverts each event that it appends again.
+            if has_content && !of_others.contains(&event.id) && reverts_of(&event.id, is_held)?.len() % 2 == 0 {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Cuts the originals down to what the order keeps, and deletes those that have no more than readers see.

@@ -139,6 +139,8 @@ pub enum Progress {
     Untrusted,
     /// The order leaves values that its events did not have.
     Altered,
+    /// The request was restored at a site that lacked some of the events which the order takes here.
+    PartlyRestored,
     /// A table or view has not taken a shortened event. Words of later versions are read as this.
     #[serde(other)]
     Pending,

@@ -122,8 +122,13 @@ impl<L: LogMut> Upkeep<'_, L> {
             let is_pending = self.situation.pending.contains(&record.id);
             let may_destroy = !record.is_destroyed && !is_pending && record.hindrance().is_none();
             if may_destroy && self.has_come(record.since_ms.saturating_add(self.situation.forget_after_ms)) {
-                Concerned::read(self.log, &record)?.destroy(self.log, &record)?;
-                (record.is_destroyed, has_destroyed) = (true, true);
+                let concerned = Concerned::read(self.log, &record)?;
+                if record.decision.is_none() && concerned.has_unrestored(self.log, request)? {
+                    record.doubt = Some(Progress::PartlyRestored);
+                } else {
+                    concerned.destroy(self.log, &record)?;
+                    (record.is_destroyed, has_destroyed) = (true, true);
+                }
                 self.orders += 1;
             }
             record.progress = match record.hindrance() {

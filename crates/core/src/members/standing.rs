@@ -78,7 +78,9 @@ impl ErasureState {
             ErasureState::Unmatched => "unmatched",
             _ if self.is_destroyed() => "destroyed",
             ErasureState::Retired => "retired",
-            ErasureState::Heard(Progress::Stopped | Progress::Untrusted | Progress::Altered) => "stopped",
+            ErasureState::Heard(
+                Progress::Stopped | Progress::Untrusted | Progress::Altered | Progress::PartlyRestored,
+            ) => "stopped",
             ErasureState::Heard(Progress::Waiting | Progress::OpenTransaction)
             | ErasureState::HeldUp(Obstacle::Parts) => "hidden",
             _ => "open",
@@ -97,6 +99,9 @@ impl ErasureState {
                 "the order needs approval: it came from a peer with accept = own"
             }
             ErasureState::Heard(Progress::Altered) => "the order needs approval: it changes values that it keeps",
+            ErasureState::Heard(Progress::PartlyRestored) => {
+                "the order was restored, but not with all events that this site has"
+            }
             ErasureState::Heard(Progress::Pending) => {
                 "a table or view has not taken what is left; see its pending events"
             }

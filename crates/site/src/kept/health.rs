@@ -44,7 +44,10 @@ pub fn problems<L: RetainedLog<Error: From<KeptError>>>(
             .command("Once none does, run", accept(view, word, tool))
     };
     if state.lacks_any_of(missed) {
-        problems.push(may_have("orders to forget that this site does not get", MISSED_ORDERS));
+        problems.push(
+            may_have("orders to forget that this site does not get", MISSED_ORDERS)
+                .advise("The list of orders at the other sites has their keys."),
+        );
     }
     for request in if state.requests.is_empty() { Vec::new() } else { requests_of(log, &view.stream)? } {
         let id = request.first.request.to_string();
@@ -52,8 +55,9 @@ pub fn problems<L: RetainedLog<Error: From<KeptError>>>(
         let is_lost = || hidden.map_or(Ok(false), |hidden| entries(&hidden).map(|rows| rows.is_empty()));
         problems.push(match state.requests.get(&request.first.request) {
             Some(KeptContent::Unknown) if request.is_by_key() && request.first.key.is_none() => {
-                may_have(&format!("order {id}, which stays open and has come without its key"), &id)
-                    .advise("The rows are those that the view lacks at a site which keeps all events.")
+                may_have(&format!("order {id}, which stays open and has come without its key"), &id).advise(
+                    "Compare the view with a site that keeps all events: those rows are missing there, or differ.",
+                )
             }
             Some(KeptContent::Unknown) => may_have(&format!("order {id}, which stays open"), &id),
             Some(KeptContent::Hidden) if !request.is_in_force() && is_lost()? => {

@@ -254,6 +254,25 @@ async fn restore_is_remembered_after_its_events_are_dropped() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn keeper_does_not_destroy_old_events_that_a_restore_has_missed() {
+    let world = World::new().await;
+    let shop = site(&world.server, "shop").await;
+    world.hub.run(&(sale("'ida'", 0, 1, "old") + &sale("'ida'", 0, 2, "held"))).await;
+    shop.run(&dial(&world.server, "hub")).await;
+    until(&shop, "SELECT gundb.sync_now('hub')").await;
+    shop.run("ALTER SYSTEM SET gundb.forget_after = '1s'").await;
+    shop.run("SELECT pg_reload_conf(), gundb.set_retention('sales', '1 s', 'hub')").await;
+    until(&shop, "SELECT count(*) = 1 FROM sales").await;
+    shop.run("BEGIN").await;
+    let id = shop.value("SELECT id FROM gundb.forget('sales', key => 'ida')").await;
+    shop.run(&format!("SELECT gundb.restore_forgotten('{id}'); COMMIT")).await;
+    until(&world.hub, "SELECT count(*) = 1 FROM gundb.forgotten WHERE site = 'hub' AND state = 'stopped'").await;
+    has(world.hub.value("SELECT what_to_do FROM gundb.check_health('forgotten')").await, "restore_forgotten");
+    world.hub.run(&format!("SELECT gundb.restore_forgotten('{id}')")).await;
+    assert_eq!(world.hub.number("SELECT sum((data->>'n')::int) FROM sales WHERE type = 'Sold'").await, 3);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn restamp_of_a_settled_id_is_told() {
     let mut fleet = Fleet::new().await;
     let id = "00000000-0000-0000-0000-000000000001";
