@@ -29,7 +29,8 @@ AS $$
         WHEN $1 ~ ('^(alembic_.*|.*_alembic_version|migrate_version|django_migrations|schema_migrations|data_migrations'
                    '|ar_internal_metadata|flyway_schema_history|databasechangelog(lock)?|_prisma_migrations'
                    '|_sqlx_migrations|__diesel_schema_migrations|__EFMigrationsHistory|knex_migrations(_lock)?'
-                   '|SequelizeMeta|goose_db_version|doctrine_migration_versions)$')
+                   '|SequelizeMeta|goose_db_version|doctrine_migration_versions'
+                   '|ir_module(_dependency|_config_wizard_item)?)$')
           OR $1 = 'migrations' AND $2 @> '{migration, batch}'
             THEN 'it lists migrations, which run at every site'
         -- A table named just "session" or "sessions" may be a conference's, so its columns decide.

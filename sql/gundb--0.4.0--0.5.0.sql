@@ -44,6 +44,8 @@ COMMENT ON COLUMN gundb.pending.kind IS
 
 -- replace 420-tracked-schemas.sql track_schema
 
+-- replace 420-tracked-schemas.sql why_local
+
 -- replace 450-clashes.sql orphans_by
 
 -- replace 500-past.sql id_conflicts

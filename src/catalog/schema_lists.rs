@@ -37,19 +37,21 @@ pub fn migration_lists() -> Result<BTreeMap<String, String>> {
     Ok(lists)
 }
 
-/// Gives a list these rows, with the caller's rights. Does nothing if this site lacks the table.
-pub fn replace_migration_list(name: &str, rows: &str) -> Result<()> {
-    let Some(label) = select("SELECT to_regclass($1)::text", &[arg::text(name)], |row| row.text(1))?.pop() else {
-        return Ok(());
-    };
+/// Gives the lists that this site has these rows, with the caller's rights. A list may refer to one before it.
+pub fn replace_migration_lists(lists: &BTreeMap<String, String>) -> Result<()> {
     let sequences = "SELECT format('SELECT setval(%L, max(%I)) FROM %s', s, a.attname, $1)
                        FROM pg_attribute a, pg_get_serial_sequence($1, a.attname) s
                       WHERE a.attrelid = $1::regclass AND a.attnum > 0 AND NOT a.attisdropped AND s IS NOT NULL";
-    let mut statements = vec![format!(
-        "DELETE FROM {label};
-         INSERT INTO {label} OVERRIDING SYSTEM VALUE SELECT * FROM jsonb_populate_recordset(NULL::{label}, {})",
-        quote_literal(rows)
-    )];
-    statements.extend(select(sequences, &[arg::text(&label)], |row| row.text(1))?);
+    let mut statements = Vec::new();
+    for (name, rows) in lists {
+        for label in select("SELECT to_regclass($1)::text", &[arg::text(name)], |row| row.text(1))? {
+            statements.insert(0, format!("DELETE FROM {label}"));
+            statements.push(format!(
+                "INSERT INTO {label} OVERRIDING SYSTEM VALUE SELECT * FROM jsonb_populate_recordset(NULL::{label}, {})",
+                quote_literal(rows)
+            ));
+            statements.extend(select(sequences, &[arg::text(&label)], |row| row.text(1))?);
+        }
+    }
     spi::connect(|spi| statements.iter().try_for_each(|statement| spi.run_once(statement, Mode::Write).map(drop)))
 }

@@ -7,7 +7,6 @@ use crate::pg::spi::{arg, as_owner};
 use gundb_core::migration::Position;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
 use uuid::Uuid;
 
 /// Returns false until the extension is updated to 0.5.0.
@@ -132,9 +131,9 @@ impl SchemaNote for OutstandingStep {
     const NAME: &str = "outstanding";
 }
 
-/// The hashes of the frameworks' lists of migrations, as this site's steps have last sent them.
-#[derive(Serialize, Deserialize, Default)]
-pub struct SentLists(pub BTreeMap<String, Uuid>);
+/// The hash of the frameworks' lists of migrations, as this site's steps have last sent them.
+#[derive(Serialize, Deserialize, PartialEq)]
+pub struct SentLists(pub Uuid);
 
 impl SchemaNote for SentLists {
     const NAME: &str = "lists";

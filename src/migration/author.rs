@@ -47,6 +47,7 @@ sql_function! {
         }
         let parts = vec![script::parse(call.required(call.text(0), "dump")?)?];
         let body = Body { parts, lists: catalog::migration_lists()? };
+        warn_of_local_rows()?;
         let new = (plan.position(), hash(&catalog::to_json(&body)?));
         if plan.steps(plan.role.own).dump(u32::MAX).is_some_and(|last| (last.position(), last.head.body) == new) {
             return Ok(ret::bool(false));
@@ -54,6 +55,25 @@ sql_function! {
         let tables = catalog::shapes()?.into_keys().map(|name| (name, TableChange::default())).collect();
         starting_at(plan.entries.append(Kind::Dump, plan.position(), tables, &body)?).write()?;
         Ok(ret::bool(true))
+    }
+}
+
+/// Names the tables with rows that a new site does not get, except the sessions and queues of frameworks.
+fn warn_of_local_rows() -> Result<()> {
+    let mut names = Vec::new();
+    for table in catalog::shaped_tables()? {
+        let is_local = !catalog::is_tracked(table.oid)?
+            && catalog::schema_table(table.oid)?.is_some_and(|it| it.why_local.is_none());
+        if is_local && catalog::may_own(table.oid)? && !catalog::is_empty(table.oid)? {
+            names.push(table.name);
+        }
+    }
+    let message =
+        format!("these tables are not tracked, so a new site gets them without their rows: {}", names.join(", "));
+    if names.is_empty() {
+        Ok(())
+    } else {
+        boundary::warning_with_hint(message, "Track those that the application needs.")
     }
 }
 
@@ -174,9 +194,12 @@ fn has_written_list(tables: &[Oid]) -> Result<bool> {
 
 fn append_step(Draft { parts, before, .. }: Draft) -> Result<()> {
     role::lock()?;
-    let mut sent = SentLists::read()?.unwrap_or_default();
     let mut lists = catalog::migration_lists()?;
-    lists.retain(|table, rows| sent.0.insert(table.clone(), hash(rows)) != Some(hash(rows)));
+    let sent = SentLists(hash(&catalog::to_json(&lists)?));
+    // They travel together, since one may refer to another.
+    if SentLists::read()?.as_ref() == Some(&sent) {
+        lists.clear();
+    }
     if parts.is_empty() && lists.is_empty() {
         return Ok(());
     }

@@ -20,7 +20,7 @@ use uuid::Uuid;
 #[derive(Serialize, Deserialize)]
 pub struct Body {
     pub parts: Vec<Part>,
-    /// All rows of the frameworks' lists of migrations that have changed, as JSON, by table.
+    /// All rows of the frameworks' lists of migrations as JSON, by table, if any has changed.
     pub lists: BTreeMap<String, String>,
 }
 

@@ -89,7 +89,7 @@ impl Attempt {
             })?;
         }
         self.statement = None;
-        lists.iter().try_for_each(|(table, rows)| catalog::replace_migration_list(table, rows))
+        catalog::replace_migration_lists(&lists)
     }
 
     fn run_statement(&mut self, text: &str, statement: Statement, is_dump: bool) -> Result<()> {

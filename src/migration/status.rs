@@ -238,7 +238,9 @@ sql_function! {
         let sites = if plan.entries.all.is_empty() { Vec::new() } else { SiteStatus::all(&plan)? };
         let may_read = catalog::owns_schema()?;
         for entry in steps.iter() {
-            let script = if may_read { Body::find(entry)?.map(|body| ret::text(&body.script())) } else { None };
+            let remark = if entry.head.kind == Kind::Step { "" } else { "-- for sites that had not done the step\n" };
+            let body = if may_read { Body::find(entry)? } else { None };
+            let script = body.map(|body| ret::text(&format!("{remark}{}", body.script())));
             let number = entry.position().number;
             for site in &sites {
                 let (state, problem) = site.of_step(number);

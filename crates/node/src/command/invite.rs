@@ -9,12 +9,11 @@ use serde_json::json;
 use crate::command::expect::{expect, parse_interval};
 use crate::command::forget::parse_duration;
 use crate::command::peers::file;
-use crate::command::{Context, table, warn};
+use crate::command::{Context, schema, table, warn};
 use crate::error::Result;
 use crate::peers::invite::{InviteOptions, invite};
 use crate::peers::peer;
 use crate::site::postgres::connection::{Connection, Value};
-use crate::site::postgres::dump;
 
 /// Modules of white around a QR code, which readers need.
 const QUIET_ZONE: i32 = 4;
@@ -59,7 +58,7 @@ pub struct Invite {
 impl Invite {
     pub fn run(mut self, context: &mut Context) -> Result<()> {
         if self.schema {
-            dump::publish(&table::connect(context)?, context.url().unwrap_or_default(), &self.schema_skip)?;
+            schema::publish(context, &table::connect(context)?, &self.schema_skip)?;
             self.pull.iter_mut().for_each(|patterns| patterns.push(SCHEMA_STREAM.to_owned()));
         }
         let (code, warnings) = match context.url() {

@@ -65,12 +65,19 @@ impl Schema {
                 )
             }
             Schema::Publish { skip } => {
-                let is_new = dump::publish(&connection, context.url().unwrap_or_default(), &skip)?;
+                let is_new = publish(context, &connection, &skip)?;
                 let said = if is_new { "the dump is on its way" } else { "the last dump is up to date" };
                 context.out.tell(json!({ "is_new": is_new }), said)
             }
         }
     }
+}
+
+/// Publishes a dump, and prints its warnings. Returns false if the last dump is the same.
+pub(super) fn publish(context: &Context, connection: &Connection, skip: &[String]) -> Result<bool> {
+    let is_new = dump::publish(connection, context.url().unwrap_or_default(), skip)?;
+    connection.warnings().iter().for_each(|warning| context.warn(warning));
+    Ok(is_new)
 }
 
 /// Gives a database the extension, and a role that can create the tables. Returns true if that role is new.
