@@ -25,7 +25,11 @@ CREATE FUNCTION gundb.tracked_tables()
     LANGUAGE c STABLE PARALLEL UNSAFE ROWS 10 AS 'MODULE_PATHNAME', 'gundb_tracked_tables';
 COMMENT ON FUNCTION gundb.tracked_tables() IS 'Returns the rows of gundb.tracked_table.';
 
-CREATE VIEW gundb.tracked_table AS SELECT * FROM gundb.tracked_tables();
+CREATE FUNCTION gundb.hidden_ranges(stream text) RETURNS text[]
+    LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_hidden_ranges';
+COMMENT ON FUNCTION gundb.hidden_ranges(text) IS 'Part of gundb.tracked_table: returns its column hidden.';
+
+CREATE VIEW gundb.tracked_table AS SELECT t.*, gundb.hidden_ranges(t.stream) AS hidden FROM gundb.tracked_tables() t;
 COMMENT ON VIEW gundb.tracked_table IS 'Tables that this site tracks.';
 COMMENT ON COLUMN gundb.tracked_table."table" IS 'The table.';
 COMMENT ON COLUMN gundb.tracked_table.stream IS 'Stream with its events.';

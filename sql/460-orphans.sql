@@ -12,13 +12,16 @@ CREATE FUNCTION gundb.table_foreign_keys("table" regclass) RETURNS SETOF oid
     SET jit = off
 AS $$
 #variable_conflict use_column
+DECLARE
+    -- Partitions may have foreign keys of their own.
+    tables CONSTANT oid[] := $1::oid || ARRAY(SELECT p.relid::oid FROM pg_partition_tree($1) p);
 BEGIN
     RETURN QUERY
     SELECT k.oid FROM pg_constraint k
      -- A foreign key has triggers on both of its tables, and pg_constraint has no index for the parent.
-     WHERE k.oid = ANY (ARRAY(SELECT t.tgconstraint FROM pg_trigger t WHERE t.tgrelid = $1))
+     WHERE k.oid = ANY (ARRAY(SELECT t.tgconstraint FROM pg_trigger t WHERE t.tgrelid = ANY (tables)))
        AND k.contype = 'f' AND k.conparentid = 0 AND k.convalidated
-       AND (k.conrelid = $1 OR k.confrelid = $1 AND NOT EXISTS (
+       AND (k.conrelid = ANY (tables) OR k.confrelid = $1 AND NOT EXISTS (
                 SELECT FROM pg_trigger t WHERE t.tgrelid = k.conrelid AND t.tgfoid = to_regproc('gundb.track')))
        AND has_table_privilege(k.conrelid, 'SELECT') AND has_table_privilege(k.confrelid, 'SELECT')
        AND NOT row_security_active(k.confrelid);

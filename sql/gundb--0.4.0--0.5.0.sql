@@ -48,6 +48,11 @@ COMMENT ON COLUMN gundb.pending.kind IS
 
 -- replace 450-clashes.sql orphans_by
 
+-- include 410-shared-tables.sql hidden_ranges
+CREATE OR REPLACE VIEW gundb.tracked_table AS SELECT t.*, gundb.hidden_ranges(t.stream) AS hidden FROM gundb.tracked_tables() t;
+
+-- include 470-partitions.sql
+
 -- replace 500-past.sql id_conflicts
 
 -- include 520-recent.sql

@@ -72,7 +72,7 @@ INSERT INTO topic (page, title, introduction, names) VALUES
      '{adoptions, consumer_backlogs, consumer_options, consumers, declared_streams, definitions, delete_conflicts, differences,
        forget_parts, forgotten_rows, id_conflicts, is_view_locked, known_peers, known_sites, lag_figures, name_if_known, peer_lag,
        dropped_events, partial_before, view_is_kept, parked_events, peer_states, pending_events, pending_rows, retention_rows, revocations, runs, site_states, stream_figures, stream_rows,
-       stream_rows_since, suspect_views, ignored_events, tracked_tables, view_begins, view_counts, view_definitions, view_key_columns, view_microseconds,
+       stream_rows_since, suspect_views, ignored_events, hidden_ranges, tracked_tables, view_begins, view_counts, view_definitions, view_key_columns, view_microseconds,
        view_reducer, view_rows, schema_states, migration_states}'),
     (2, 'Parts of the health checks', 'Query [`gundb.health`](reference.md#gundbhealth) instead.',
      '{check_health, health_checks, health_finding, judge_health, judge_keys, judge_members, judge_retention, judge_self_check,

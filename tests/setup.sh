@@ -7,7 +7,7 @@
 #   setup.sh bench   also installs the benchmarks' plotting library, valgrind, and pglogical for comparison
 #   setup.sh deploy  installs the tools that create the bare Debian for testing packages and images
 #   setup.sh lint    installs shellcheck, actionlint, cargo-deny and pgspot
-#   setup.sh server  also installs PgBouncer, and pg_repack and pgaudit into the private PostgreSQL 15
+#   setup.sh server  also installs PgBouncer, and pg_repack, pgaudit and pg_partman into the private PostgreSQL 15
 #   setup.sh postgis also installs PostGIS into the private PostgreSQL 15
 #   setup.sh browser installs Chromium, its driver, and the console's preferred font
 #   setup.sh web     installs MediaWiki and Redmine. Debian also installs and starts Apache, which no test uses
@@ -57,6 +57,7 @@ list_missing() {
         need pgbouncer test -x /usr/sbin/pgbouncer
         need postgresql-15-repack test -e /usr/lib/postgresql/15/lib/pg_repack.so
         need postgresql-15-pgaudit test -e /usr/lib/postgresql/15/lib/pgaudit.so
+        need postgresql-15-partman test -e /usr/share/postgresql/15/extension/pg_partman.control
         return
     fi
     if [[ ${1-} == postgis ]]; then
@@ -215,7 +216,7 @@ elif [[ ${1-} == conda ]]; then
 elif [[ ${1-} == server ]]; then
     cp -a --update /usr/lib/postgresql/15/lib/{pg_repack,pgaudit}.so target/pg/15/lib/postgresql/15/lib/
     cp -a --update /usr/lib/postgresql/15/bin/pg_repack target/pg/15/bin/
-    cp -a --update /usr/share/postgresql/15/extension/{pg_repack,pgaudit}* target/pg/15/share/postgresql/15/extension/
+    cp -a --update /usr/share/postgresql/15/extension/{pg_repack,pgaudit,pg_partman}* target/pg/15/share/postgresql/15/extension/
 elif [[ ${1-} == postgis ]]; then
     cp -a --update /usr/lib/postgresql/15/lib/postgis-3.so target/pg/15/lib/postgresql/15/lib/
     cp -a --update /usr/share/postgresql/15/extension/postgis{.control,--*} target/pg/15/share/postgresql/15/extension/

@@ -9,7 +9,7 @@ use crate::log::{heads, run, stamp};
 use crate::pg::boundary;
 use crate::pg::call::ret;
 use crate::pg::scan::Visibility;
-use crate::pg::spi::{self, Mode, as_owner, as_table_owner};
+use crate::pg::spi::{self, as_owner, as_table_owner};
 use crate::pg::yielding::again_after_deadlock;
 use crate::site::Site;
 use crate::state::deferred::DeferredWork;
@@ -329,8 +329,7 @@ fn delete_events() -> Result<()> {
 /// Warns if a tracked table has rows, whose events are gone.
 fn warn_of_rows(table: Oid) -> Result<()> {
     let label = catalog::table_label(table)?;
-    let statement = format!("SELECT FROM ONLY {} LIMIT 1", catalog::qualified_name(table)?.quoted());
-    if as_table_owner(table, || spi::connect(|spi| Ok(spi.run_once(&statement, Mode::Latest)?.is_empty())))? {
+    if catalog::is_empty(table)? {
         return Ok(());
     }
     let message = format!("tracked table {label} keeps its rows, but has lost their events");

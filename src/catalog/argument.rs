@@ -29,6 +29,10 @@ pub(super) fn uuids<'a>(all: impl Iterator<Item = &'a [u8; 16]>) -> spi::Arg {
     arg::array(pg_sys::UUIDOID, all.map(|bytes| Some(datum::fixed(bytes))))
 }
 
+pub(super) fn oids(all: &[pg_sys::Oid]) -> spi::Arg {
+    arg::array(pg_sys::OIDOID, all.iter().map(|oid| Some(Datum::from(*oid))))
+}
+
 pub(super) fn int8s(all: impl Iterator<Item = u64>) -> spi::Arg {
     arg::array(pg_sys::INT8OID, all.map(|number| Some(Datum::from(number as i64))))
 }

@@ -1,7 +1,7 @@
 //! Rows that refer to others by foreign keys. Values are passed as the texts that their types print and read.
 
 use crate::catalog::argument::texts;
-use crate::catalog::{key_index_of, quote_identifier, quote_literal, table_label};
+use crate::catalog::{key_index_of, quote_identifier, quote_literal, rows_label, table_label};
 use crate::error::{Result, internal};
 use crate::pg::spi::{self, Arg, Mode, Row, arg};
 use pgrx::pg_sys::Oid;
@@ -16,6 +16,8 @@ pub struct ForeignKey {
     pub name: String,
     /// The table that refers.
     pub child: Oid,
+    /// The partition of that tracked table which has the foreign key, if the whole table lacks it.
+    pub partition: Option<Oid>,
     pub pairs: Vec<ColumnPair>,
     /// Both tables, as FROM takes them.
     child_label: String,
@@ -49,15 +51,19 @@ pub struct NamingColumn {
 /// Returns the foreign keys that refer to a table.
 pub fn foreign_keys_to(parent: Oid) -> Result<Vec<ForeignKey>> {
     let statement = "
-        SELECT k.oid, k.conname::text, k.conrelid, concat(CASE WHEN t.relkind <> 'p' THEN 'ONLY ' END, k.conrelid::regclass),
-               'ONLY ' || k.confrelid::regclass,
+        SELECT k.oid, k.conname::text, c.attrelid, concat(CASE WHEN t.relkind <> 'p' THEN 'ONLY ' END, k.conrelid::regclass),
+               $2,
                (SELECT string_agg(quote_ident(a.attname) || CASE k.confdeltype WHEN 'n' THEN ' = NULL' WHEN 'd' THEN ' = DEFAULT' END, ', ')
                   FROM pg_attribute a WHERE a.attrelid = k.conrelid AND a.attnum = ANY (coalesce(k.confdelsetcols, k.conkey))),
-               u.child::integer, u.parent::integer, quote_ident(c.attname), quote_ident(p.attname), format_type(p.atttypid, -1),
-               format('OPERATOR(%s.%s)', o.oprnamespace::regnamespace, o.oprname), format('OPERATOR(%s.%s)', q.oprnamespace::regnamespace, q.oprname)
+               c.attnum::integer, u.parent::integer, quote_ident(c.attname), quote_ident(p.attname), format_type(p.atttypid, -1),
+               format('OPERATOR(%s.%s)', o.oprnamespace::regnamespace, o.oprname), format('OPERATOR(%s.%s)', q.oprnamespace::regnamespace, q.oprname),
+               nullif(k.conrelid, c.attrelid)
           FROM pg_constraint k JOIN pg_class t ON t.oid = k.conrelid
          CROSS JOIN unnest(k.conkey, k.confkey, k.conpfeqop, k.conppeqop) AS u (child, parent, equals, parent_equals)
-          JOIN pg_attribute c ON c.attrelid = k.conrelid AND c.attnum = u.child
+          JOIN pg_attribute own ON own.attrelid = k.conrelid AND own.attnum = u.child
+          JOIN pg_attribute c ON c.attname = own.attname AND c.attrelid = coalesce(
+                   (SELECT min(g.tgrelid) FROM pg_trigger g
+                     WHERE g.tgrelid = pg_partition_root(k.conrelid) AND g.tgfoid = to_regproc('gundb.track')), k.conrelid)
           JOIN pg_attribute p ON p.attrelid = k.confrelid AND p.attnum = u.parent
           JOIN pg_operator o ON o.oid = u.equals JOIN pg_operator q ON q.oid = u.parent_equals
          WHERE k.contype = 'f' AND k.conparentid = 0 AND k.confrelid = $1 ORDER BY 4, 2, 7";
@@ -67,9 +73,10 @@ pub fn foreign_keys_to(parent: Oid) -> Result<Vec<ForeignKey>> {
 /// Returns the key of a table as a foreign key, by which each row refers to itself.
 pub fn key_as_foreign_key(table: Oid) -> Result<ForeignKey> {
     let statement = format!(
-        "SELECT i.indexrelid, '', i.indrelid, 'ONLY ' || i.indrelid::regclass, 'ONLY ' || i.indrelid::regclass, NULL::text,
+        "SELECT i.indexrelid, '', i.indrelid, $2, $2, NULL::text,
                 a.attnum::integer, a.attnum::integer, quote_ident(a.attname), quote_ident(a.attname), format_type(a.atttypid, -1),
-                format('OPERATOR(%s.%s)', o.oprnamespace::regnamespace, o.oprname), format('OPERATOR(%s.%s)', o.oprnamespace::regnamespace, o.oprname)
+                format('OPERATOR(%s.%s)', o.oprnamespace::regnamespace, o.oprname), format('OPERATOR(%s.%s)', o.oprnamespace::regnamespace, o.oprname),
+                NULL::oid
            FROM pg_index i CROSS JOIN unnest(i.indkey::smallint[], i.indclass::oid[]) AS u (attnum, class)
            JOIN pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = u.attnum
            JOIN pg_opclass c ON c.oid = u.class
@@ -95,11 +102,23 @@ fn foreign_keys(statement: &str, parent: Oid) -> Result<Vec<ForeignKey>> {
             parent_equals: row.text(13)?,
         };
         let (name, child, child_label, parent_label) = (row.text(2)?, row.oid(3)?, row.text(4)?, row.text(5)?);
-        let key = ForeignKey { name, child, pairs: vec![pair], child_label, parent_label, assignments: row.text(6) };
+        let key = ForeignKey {
+            name,
+            child,
+            partition: row.oid(14),
+            pairs: vec![pair],
+            child_label,
+            parent_label,
+            assignments: row.text(6),
+        };
         Some((row.oid(1)?, key))
     };
     let mut found: Vec<(Oid, ForeignKey)> = spi::connect(|spi| {
-        Ok(spi.run(statement, &[arg::oid(parent)], Mode::Read, 0)?.iter().filter_map(of_row).collect())
+        Ok(spi
+            .run(statement, &[arg::oid(parent), arg::text(&rows_label(parent)?)], Mode::Read, 0)?
+            .iter()
+            .filter_map(of_row)
+            .collect())
     })?;
     found.dedup_by(|(oid, key), (same, first)| {
         if oid == same {
@@ -133,14 +152,14 @@ pub fn naming_columns(table: Oid) -> Result<Vec<NamingColumn>> {
     spi::connect(|spi| Ok(spi.run(&statement, &[arg::oid(table)], Mode::Read, 0)?.iter().filter_map(of_row).collect()))
 }
 
-/// Returns the values of the row with a key, if it exists. `label` names its table.
+/// Returns the values of the row with a key, if it exists. `label` is its table as FROM takes it.
 pub fn values_of_row(label: &str, columns: &[NamingColumn], key: &Values) -> Result<Option<Values>> {
     let (mut conditions, mut args) = (Vec::new(), Vec::new());
     for (column, text) in columns.iter().filter_map(|column| Some((column, key.get(&column.place)?))) {
         args.push(arg::text(text));
         conditions.push(format!("c.{} = ${}::{}", quote_identifier(&column.name), args.len(), column.kind));
     }
-    let statement = format!("SELECT {} FROM ONLY {label} c WHERE {}", select_list(columns), conditions.join(" AND "));
+    let statement = format!("SELECT {} FROM {label} c WHERE {}", select_list(columns), conditions.join(" AND "));
     spi::connect_as_caller(|spi| Ok(spi.run(&statement, &args, Mode::Read, 1)?.first().map(|row| values(row, columns))))
 }
 

@@ -149,7 +149,8 @@ pub fn tracked_with_doubtful_key(track_function: Oid) -> Result<Vec<(Oid, bool)>
     let statement = format!(
         "SELECT DISTINCT t.tgrelid, i.indexrelid IS NOT NULL
            FROM pg_catalog.pg_trigger t LEFT JOIN pg_catalog.pg_index i ON i.indexrelid = {}
-          WHERE t.tgfoid = $1 AND (i.indexrelid IS NULL OR NOT i.indisprimary AND EXISTS (
+          WHERE t.tgfoid = $1 AND t.tgnargs > 0 AND t.tgparentid = 0
+            AND (i.indexrelid IS NULL OR NOT i.indisprimary AND EXISTS (
                     SELECT FROM pg_catalog.pg_attribute a WHERE a.attrelid = t.tgrelid AND a.attisdropped))",
         key_index_of("t.tgrelid")
     );

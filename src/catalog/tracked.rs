@@ -1,10 +1,10 @@
 //! Tracked tables: their triggers and streams, and the statements that append their events.
 
-use crate::catalog::argument::texts;
+use crate::catalog::argument::{oids, texts};
 use crate::catalog::{extension, own_table, quote_literal, table_label};
 use crate::error::{Error, Result, internal, state};
-use crate::pg::datum;
 use crate::pg::spi::{self, Mode, arg};
+use crate::pg::{datum, partition};
 use gundb_core::{StreamId, StreamName};
 use pgrx::pg_sys::{self, Oid};
 use uuid::Uuid;
@@ -114,6 +114,7 @@ pub fn replica_triggers(table: Oid) -> Result<Vec<String>> {
 
 /// Creates the triggers that track a table, and the one that protects its stream. A blank copy has them already.
 pub fn create_track_triggers(table: Oid, stream_table: Oid, arguments: &[String]) -> Result<()> {
+    super::create_truncate_triggers(table)?;
     let (table, stream) = (table_label(table)?, table_label(stream_table)?);
     let arguments = arguments.iter().map(|argument| quote_literal(argument)).collect::<Vec<_>>().join(", ");
     spi::connect(|spi| {
@@ -165,7 +166,7 @@ pub fn tracked_tables() -> Result<Vec<(Oid, String)>> {
         let rows = spi.run(
             "SELECT t.tgrelid, pg_catalog.convert_from(
                         pg_catalog.substr(t.tgargs, 1, position(pg_catalog.decode('00', 'hex') IN t.tgargs) - 1), 'UTF8')
-               FROM pg_catalog.pg_trigger t WHERE t.tgfoid = $1 AND t.tgnargs > 0",
+               FROM pg_catalog.pg_trigger t WHERE t.tgfoid = $1 AND t.tgnargs > 0 AND t.tgparentid = 0",
             &[arg::oid(function)],
             Mode::Latest,
             0,
@@ -176,8 +177,14 @@ pub fn tracked_tables() -> Result<Vec<(Oid, String)>> {
 
 /// Returns whether a table is tracked. Takes no lock on it.
 pub fn is_tracked(table: Oid) -> Result<bool> {
-    let statement = "SELECT 1 FROM pg_catalog.pg_trigger t WHERE t.tgrelid = $1 AND t.tgfoid = $2";
-    let args = [arg::oid(table), arg::oid(extension()?.track_function)];
+    is_any_tracked(&[table])
+}
+
+/// Returns whether any of these tables is tracked. Partitions only have copies of their root's trigger.
+pub fn is_any_tracked(tables: &[Oid]) -> Result<bool> {
+    let statement = "SELECT 1 FROM pg_catalog.pg_trigger t
+                      WHERE t.tgrelid = ANY ($1) AND t.tgfoid = $2 AND t.tgnargs > 0 AND t.tgparentid = 0";
+    let args = [oids(tables), arg::oid(extension()?.track_function)];
     spi::connect(|spi| Ok(!spi.run(statement, &args, Mode::Latest, 1)?.is_empty()))
 }
 
@@ -191,7 +198,7 @@ pub fn tracked_by(trigger: Oid) -> Result<Option<String>> {
             Mode::Latest,
             1,
         )?;
-        rows.first().and_then(|row| row.oid(1)).map(quoted_table).transpose()
+        rows.first().and_then(|row| row.oid(1)).map(|table| quoted_table(partition::root(table)?)).transpose()
     })
 }
 
@@ -205,7 +212,7 @@ pub fn refuse_if_not_tracking(table: Oid) -> Result<()> {
     if !is_disabled {
         return Ok(());
     }
-    let label = quoted_table(table)?;
+    let label = quoted_table(partition::root(table)?)?;
     Err(Error::new(state::IMMUTABLE, format!("cannot disable the trigger that tracks table {label}"))
         .hint(format!("To stop tracking it: SELECT gundb.untrack_table({});", quote_literal(&label)))
         .into())
@@ -224,20 +231,21 @@ pub fn refuse_if_tracked(stream: &str) -> Result<()> {
 
 /// Drops the triggers that track a table, and the one that protects its stream.
 pub fn drop_track_triggers(table: Oid, stream_table: Option<Oid>) -> Result<()> {
-    let (has_series, table) = (super::has_series_trigger(table)?, table_label(table)?);
+    let (has_series, label) = (super::has_series_trigger(table)?, table_label(table)?);
     let stream = stream_table.map(table_label).transpose()?;
     spi::connect(|spi| {
         for trigger in ["gundb_track", "gundb_track_truncate"] {
-            spi.run_once(&format!("DROP TRIGGER IF EXISTS {trigger} ON {table}"), Mode::Write)?;
+            spi.run_once(&format!("DROP TRIGGER IF EXISTS {trigger} ON {label}"), Mode::Write)?;
         }
         if has_series {
-            spi.run_once(&format!("DROP TRIGGER gundb_series ON {table}"), Mode::Write)?;
+            spi.run_once(&format!("DROP TRIGGER gundb_series ON {label}"), Mode::Write)?;
         }
         if let Some(stream) = stream {
             spi.run_once(&format!("DROP TRIGGER IF EXISTS gundb_guard_tracked ON {stream}"), Mode::Write)?;
         }
         Ok(())
-    })
+    })?;
+    super::drop_truncate_triggers(table)
 }
 
 /// Returns a table's qualified name, quoted where necessary.
@@ -310,6 +318,6 @@ pub fn has_children(table: Oid) -> Result<bool> {
 
 /// Returns whether a table has no rows by now.
 pub fn is_empty(table: Oid) -> Result<bool> {
-    let statement = format!("SELECT FROM ONLY {} LIMIT 1", table_label(table)?);
+    let statement = format!("SELECT FROM {} LIMIT 1", super::rows_label(table)?);
     spi::as_table_owner(table, || spi::connect(|spi| Ok(spi.run(&statement, &[], Mode::Latest, 1)?.is_empty())))
 }

@@ -43,7 +43,8 @@ fn alter(table: Oid, statement: &str) -> Result<()> {
 pub fn referred_column(table: Oid, column: &str) -> Result<Option<(Oid, String)>> {
     let statement = "
         SELECT k.confrelid, p.attname::text FROM pg_constraint k, unnest(k.conkey, k.confkey) u (own, other), pg_attribute c, pg_attribute p
-         WHERE k.conrelid = $1 AND k.contype = 'f' AND (c.attrelid, c.attnum, c.attname) = ($1, u.own, $2::name)
+         WHERE k.conrelid = $1 AND k.contype = 'f' AND k.conparentid = 0
+           AND (c.attrelid, c.attnum, c.attname) = ($1, u.own, $2::name)
            AND (p.attrelid, p.attnum) = (k.confrelid, u.other) ORDER BY k.conname LIMIT 1";
     Ok(select(statement, &[arg::oid(table), arg::text(column)], |row| row.oid(1).zip(row.text(2)))?.pop())
 }
@@ -62,7 +63,7 @@ pub fn keyed_neighbour(table: Oid, name: &str) -> Result<Option<(Oid, String)>> 
 pub fn first_tracked_in(schema: &str) -> Result<Option<Oid>> {
     let statement = "
         SELECT min(c.oid) FROM pg_trigger t JOIN pg_class c ON c.oid = t.tgrelid JOIN pg_namespace n ON n.oid = c.relnamespace
-         WHERE t.tgfoid = to_regproc('gundb.track') AND n.nspname = $1";
+         WHERE t.tgfoid = to_regproc('gundb.track') AND NOT c.relispartition AND n.nspname = $1";
     Ok(select(statement, &[arg::text(schema)], |row| row.oid(1))?.pop())
 }
 

@@ -14,7 +14,9 @@ pub fn count_orphans(table: Oid) -> Result<Option<u64>> {
             if is_older { "gundb.orphans($1)" } else { "gundb.table_foreign_keys($1) o, gundb.orphans_by(o, false)" };
         let statement = format!(
             "SELECT CASE WHEN count(*) = 0 THEN 0
-                         WHEN sum(pg_relation_size(k.conrelid)) <= 16 << 20 THEN (SELECT count(*) FROM {orphans}) END
+                         WHEN sum(coalesce((SELECT sum(pg_relation_size(p.relid)) FROM pg_partition_tree(k.conrelid) p),
+                                           pg_relation_size(k.conrelid))) <= 16 << 20
+                         THEN (SELECT count(*) FROM {orphans}) END
                FROM gundb.table_foreign_keys($1) f JOIN pg_constraint k ON k.oid = f"
         );
         let count = |row: Row| Some(row.int8(1)? as u64);

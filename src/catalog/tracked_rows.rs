@@ -1,7 +1,7 @@
 //! Statements that read and write single rows of a tracked table. They run as the caller.
 
 use crate::catalog::tables::quote_identifier;
-use crate::catalog::{key_index_of, table_label};
+use crate::catalog::{key_index_of, rows_label, table_label};
 use crate::error::{Error, Result, internal, state};
 use crate::pg::boundary::try_pg;
 use crate::pg::call::ret;
@@ -12,6 +12,8 @@ use std::collections::BTreeMap;
 /// Access to the rows of a table by their key.
 pub struct RowAccess {
     label: String,
+    /// The table as FROM takes it.
+    source: String,
     /// Columns by their positions, counted from 0.
     columns: BTreeMap<usize, Column>,
     /// Positions of the key's columns.
@@ -66,7 +68,7 @@ pub fn row_access(table: Oid) -> Result<RowAccess> {
         )?;
         let parts = rows.iter().filter_map(|row| Some((row.int4(1)? as usize - 1, row.text(2)?)));
         let (key, conditions): (Vec<_>, Vec<_>) = parts.unzip();
-        Ok(RowAccess { label, columns, key, condition: conditions.join(" AND ") })
+        Ok(RowAccess { label, source: rows_label(table)?, columns, key, condition: conditions.join(" AND ") })
     })
 }
 
@@ -75,7 +77,7 @@ impl RowAccess {
     /// finished.
     pub fn lock(&self, spi: &Spi, key: &[String]) -> Result<Option<BTreeMap<usize, Option<Datum>>>> {
         let names = self.columns.values().map(|column| column.name.as_str()).collect::<Vec<_>>().join(", ");
-        let statement = format!("SELECT {names} FROM ONLY {} WHERE {} FOR UPDATE", self.label, self.condition);
+        let statement = format!("SELECT {names} FROM {} WHERE {} FOR UPDATE", self.source, self.condition);
         let rows = spi.run(&statement, &self.key_args(key)?, Mode::Write, 1)?;
         let columns = |row: spi::Row| self.columns.keys().enumerate().map(move |(i, place)| (*place, row.datum(i + 1)));
         Ok(rows.first().map(|row| columns(row).collect()))
@@ -92,7 +94,7 @@ impl RowAccess {
     }
 
     pub fn delete(&self, spi: &Spi, key: &[String]) -> Result<()> {
-        let statement = format!("DELETE FROM ONLY {} WHERE {}", self.label, self.condition);
+        let statement = format!("DELETE FROM {} WHERE {}", self.source, self.condition);
         self.write(spi, &statement, &self.key_args(key)?)
     }
 
@@ -107,7 +109,7 @@ impl RowAccess {
         for place in defaults {
             sets.push(format!("{} = DEFAULT", self.column(*place)?.name));
         }
-        let statement = format!("UPDATE ONLY {} SET {} WHERE {}", self.label, sets.join(", "), self.condition);
+        let statement = format!("UPDATE {} SET {} WHERE {}", self.source, sets.join(", "), self.condition);
         self.write(spi, &statement, &args)
     }
 

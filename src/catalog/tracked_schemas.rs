@@ -29,8 +29,10 @@ pub fn tables_of_schema(schema: &str) -> Result<Vec<SchemaTable>> {
 /// Returns the child and the parent of each foreign key between two tables of a schema.
 pub fn references_in_schema(schema: &str) -> Result<Vec<(Oid, Oid)>> {
     let statement = "
-        SELECT k.conrelid, k.confrelid FROM pg_constraint k JOIN pg_namespace n ON n.oid = k.connamespace
-         WHERE k.contype = 'f' AND k.conrelid <> k.confrelid AND n.nspname = $1 ORDER BY k.conname";
+        SELECT coalesce(pg_partition_root(k.conrelid), k.conrelid)::oid, k.confrelid
+          FROM pg_constraint k JOIN pg_namespace n ON n.oid = k.connamespace
+         WHERE k.contype = 'f' AND k.conparentid = 0
+           AND coalesce(pg_partition_root(k.conrelid), k.conrelid) <> k.confrelid AND n.nspname = $1 ORDER BY k.conname";
     select(statement, &[arg::text(schema)], |row| Some((row.oid(1)?, row.oid(2)?)))
 }
 
@@ -50,8 +52,12 @@ fn tables_where(condition: &str, argument: Arg) -> Result<Vec<SchemaTable>> {
            FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
           WHERE {condition} AND {IS_PLAIN_TABLE} ORDER BY c.relname"
     );
+    let detached = super::detached_tables(None)?;
     select(&statement, &[argument], |row| {
-        Some(SchemaTable { oid: row.oid(1)?, schema: row.text(2)?, name: row.text(3)?, why_local: row.text(4) })
+        let oid = row.oid(1)?;
+        let was_partition =
+            detached.iter().any(|one| one.table == oid).then(|| "it was a partition of a tracked table".to_owned());
+        Some(SchemaTable { oid, schema: row.text(2)?, name: row.text(3)?, why_local: row.text(4).or(was_partition) })
     })
 }
 

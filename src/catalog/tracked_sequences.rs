@@ -40,7 +40,7 @@ pub struct Sequence {
 /// Returns the tracked tables that take values from a sequence.
 pub fn tables_of_sequence(sequence: Oid) -> Result<Vec<Oid>> {
     let statement = "SELECT DISTINCT t.tgrelid FROM pg_trigger t, LATERAL gundb.table_sequences(t.tgrelid) s
-                      WHERE t.tgfoid = $2 AND t.tgnargs > 0 AND s.sequence = $1";
+                      WHERE t.tgfoid = $2 AND t.tgnargs > 0 AND t.tgparentid = 0 AND s.sequence = $1";
     let args = [arg::oid(sequence), arg::oid(extension()?.track_function)];
     spi::connect(|spi| Ok(spi.run(statement, &args, Mode::Latest, 0)?.iter().filter_map(|row| row.oid(1)).collect()))
 }
@@ -50,7 +50,10 @@ pub fn sequences_of(table: Oid) -> Result<Vec<Sequence>> {
     let statement = "
         SELECT s.seqrelid, s.seqrelid::regclass::text, a.attname::text,
                (o.refobjid = a.attrelid AND o.refobjsubid = a.attnum) IS TRUE
-                   AND (SELECT count(*) FILTER (WHERE d.classid = 'pg_attrdef'::regclass) <= 1 FROM pg_depend d
+                   AND (SELECT count(*) FILTER (WHERE d.classid = 'pg_attrdef'::regclass AND NOT (
+                                   SELECT c.relispartition FROM pg_attrdef f JOIN pg_class c ON c.oid = f.adrelid
+                                    WHERE f.oid = d.objid)) <= 1
+                          FROM pg_depend d
                          WHERE d.refclassid = 'pg_class'::regclass AND d.refobjid = s.seqrelid),
                EXISTS (SELECT FROM pg_index i WHERE i.indrelid = a.attrelid AND i.indkey[0] = a.attnum),
                s.seqmin, s.seqmax, least(nullif(a.attlen, -1), y.typlen)::integer, s.seqincrement, o.refobjid, o.refobjsubid,
@@ -103,6 +106,7 @@ pub fn sequences_of_schema(schema: &str) -> Result<Vec<SchemaSequence>> {
                      WHERE d.classid = 'pg_attrdef'::regclass AND d.refclassid = 'pg_class'::regclass AND d.refobjsubid = 0
                    ) u (sequence, relation, attnum)
               JOIN pg_attribute a ON (a.attrelid, a.attnum) = (u.relation, u.attnum) JOIN pg_type t ON t.oid = a.atttypid
+              JOIN pg_class c ON c.oid = u.relation AND NOT c.relispartition
              GROUP BY 1)
         SELECT c.oid, c.oid::regclass::text, a.attname::text, false, false, s.seqmin, s.seqmax,
                least(nullif(a.attlen, -1), y.typlen)::integer, s.seqincrement, NULL::oid, NULL::integer, s.seqstart,
@@ -140,7 +144,7 @@ pub fn greatest_in(table: Oid, column: &str, Block { first, last }: Block) -> Re
 pub fn runs_without_gaps(table: Oid, index: Oid, at: usize) -> Result<bool> {
     let query = "
         SELECT format('SELECT bool_and(last - first + 1 = n AND (n >= 3 OR first IN (0, 1))) AND max(n) >= 3
-                         FROM (SELECT min(%1$s)::numeric, max(%1$s), count(DISTINCT %1$s) FROM ONLY %2$s
+                         FROM (SELECT min(%1$s)::numeric, max(%1$s), count(DISTINCT %1$s) FROM %2$s
                                 WHERE %1$s IS NOT NULL AND (%3$s) GROUP BY %4$s) s (first, last, n)',
                       pg_get_indexdef($1, $2::integer, false), i.indrelid::regclass,
                       coalesce(pg_get_expr(i.indpred, i.indrelid), 'true'),

@@ -100,6 +100,12 @@ fn reach(call: Call) -> Result<Reach> {
             "Its events lack a generated or excluded column. Forget such rows by their own keys.",
         )?;
     }
+    for table in &reach.with_hidden_rows {
+        warning_with_hint(
+            format!("cannot search the hidden rows of {table} by the foreign keys of its partitions"),
+            "Forget the key also at a site that shows all rows.",
+        )?;
+    }
     warn_of_reparented(&reach.reparented).map(|()| reach)
 }
 

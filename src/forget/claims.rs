@@ -10,6 +10,7 @@ use crate::error::Result;
 use crate::forget::lives::{Life, Lives, events_of_key};
 use crate::forget::log::Database;
 use crate::tracking::forget::{are_readable, first_text, property_at, texts_of, values_of_key};
+use crate::tracking::partitions::placement;
 use crate::tracking::table::Tracked;
 use gundb_core::fold::REVERTED;
 use gundb_core::tracked::{DELETED, INSERTED};
@@ -105,6 +106,11 @@ impl<'a> Claims<'a> {
         let Some(properties) = properties.collect::<Option<Vec<_>>>() else { return Ok(Referrers::default()) };
         let (mut reader, mut found) = (Lives::new(self.log, StreamId::of_name(&child.stream)), Referrers::default());
         for key in self.keys_with(child, properties.iter().copied().enumerate())? {
+            if let Some(partition) = self.foreign_key.partition
+                && !placement::is_within(child, &key, partition)?
+            {
+                continue;
+            }
             let (mut lives, mut is_last, mut is_taken) = (Vec::new(), false, false);
             for life in reader.of_key(&key)? {
                 let mut values = if life.has_moved { Vec::new() } else { life.values(child, &properties) };

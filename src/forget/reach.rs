@@ -59,6 +59,8 @@ pub struct Reach {
     pub unrelated: Vec<String>,
     /// Tables whose deleted rows cannot be searched, each with its foreign key, whose values are not in the events.
     pub unsearchable: BTreeSet<(String, String)>,
+    /// Tables whose hidden rows cannot be searched, since only their partitions have the foreign key.
+    pub with_hidden_rows: BTreeSet<String>,
     /// Keys of the rows that once referred to a row in the list and are not in it, by their tables.
     pub reparented: Reparented,
     /// Keys that the rows with the key have had before, and no other rows.
@@ -117,7 +119,7 @@ impl Reach {
 
     /// Adds a row of a table that is tracked, or was, and all that refers to it.
     fn walk(&mut self, log: &Database, root: &Tracked, key: &str) -> Result<()> {
-        let (label, columns) = (catalog::table_label(root.table)?, catalog::naming_columns(root.table)?);
+        let (label, columns) = (catalog::rows_label(root.table)?, catalog::naming_columns(root.table)?);
         let of_key = values_of_key(root, key)?;
         let row = self.add_row(log, root, key, catalog::values_of_row(&label, &columns, &of_key)?, None)?;
         if !catalog::is_tracked(root.table)? {
@@ -146,6 +148,9 @@ impl Reach {
             }
         } else {
             added = self.add_untracked(foreign_key, &parents, name)?;
+        }
+        if foreign_key.partition.is_some() && !catalog::hidden_ranges(&child.stream)?.is_empty() {
+            self.with_hidden_rows.insert(catalog::quoted_table(table)?);
         }
         if foreign_key.pairs.iter().any(|pair| property_at(&child, pair.child_place).is_none()) {
             self.unsearchable.insert((catalog::quoted_table(table)?, foreign_key.name.clone()));

@@ -1,5 +1,5 @@
 //! The tables that keep an order open: those with rows that refer to the forgotten row, also in their histories, and
-//! the row's own table if this site has stopped tracking it.
+//! the row's own table if this site has stopped tracking it, or has detached it as a partition.
 //!
 //! Must hold: a table that cannot be read now counts as having such rows. Each table is read as its owner.
 
@@ -95,7 +95,21 @@ pub fn search(stream: &str, keys: &BTreeSet<String>, own_keys: &BTreeSet<String>
         })?;
         of_children.into_iter().for_each(|(key, mut more)| tables.entry(key).or_default().append(&mut more));
     }
+    add_detached(stream, own_keys, &mut tables)?;
     Ok((tables, reparented))
+}
+
+/// Adds the tables that have rows with these keys, and were partitions of the stream's table.
+fn add_detached(stream: &str, keys: &BTreeSet<String>, tables: &mut Tables) -> Result<()> {
+    let detached = if keys.is_empty() { Vec::new() } else { catalog::detached_tables(Some(stream))? };
+    if detached.is_empty() {
+        return Ok(());
+    }
+    let keys = match spi::as_owner(|| tracked_by(stream))? {
+        Some(tracked) => parents(&tracked, keys)?.into_iter().filter_map(|parent| parent.key).collect(),
+        None => keys.clone(),
+    };
+    detached.iter().try_for_each(|one| add(one.table, " (detached)", &keys, tables, || one.keys_among(&keys)))
 }
 
 fn add_children(

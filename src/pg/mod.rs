@@ -7,6 +7,7 @@
 //! | `spi`, `executor`, `limit` | running SQL; the statement that is running; its LIMIT |
 //! | `scan`, `index`, `relation`, `advisory` | scans of a stream's table; its indexes; the relation cache; locks |
 //! | `parser`, `written` | the statements of a text, and what each is about; the tables that statements write |
+//! | `partition`, `routing`, `condition` | trees of partitions; the partition of a row; tests of rows |
 //! | `head_hints` | where a scan first looks for the head of a lane |
 //! | `sequence`, `planner` | setting sequences; the substitute for `setval` in plans |
 //! | `subtransaction`, `attempt` | work that can be rolled back; work that may fail |
@@ -27,6 +28,7 @@ pub mod aggregate;
 pub mod attempt;
 pub mod boundary;
 pub mod call;
+pub mod condition;
 pub mod datum;
 pub mod executor;
 pub mod generated;
@@ -39,10 +41,12 @@ mod kept_plans;
 pub mod limit;
 pub mod memcheck;
 pub mod parser;
+pub mod partition;
 pub mod planner;
 pub mod random;
 pub mod relation;
 pub mod rewrite;
+pub mod routing;
 pub mod scan;
 pub mod sequence;
 pub mod shared_array;

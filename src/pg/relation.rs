@@ -138,6 +138,14 @@ pub fn invalidate(table: Oid) {
             pg_sys::CacheInvalidateRelcacheByTuple(tuple);
             pg_sys::ReleaseSysCache(tuple);
         }
+    }
+    show_own_changes();
+}
+
+/// Begins a new command, so that caches and new snapshots show what this transaction has done.
+pub fn show_own_changes() {
+    // SAFETY: within a transaction.
+    unsafe {
         pg_sys::GetCurrentCommandId(true);
         pg_sys::CommandCounterIncrement();
     }

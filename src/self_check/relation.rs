@@ -29,6 +29,7 @@ pub fn with_relation<T>(oid: Oid, f: impl FnOnce(&Relation) -> Result<T>) -> Res
     let locked = || {
         // The locks come before the snapshot, which would show no rows of a table that was rewritten after it.
         let Some(relation) = Relation::find(oid)? else { return Ok(None) };
+        crate::pg::partition::leaves(oid)?;
         view::online_build::with_stream(relation.stream_table()?, |_, _| Ok(()))?;
         spi::with_latest_snapshot(|| Relation::find(oid)?.map(|relation| f(&relation)).transpose())
     };

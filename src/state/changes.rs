@@ -6,23 +6,29 @@
 //! Must hold: a rollback to a savepoint drops the notes that were made since. The versions that it undoes are dead at
 //! once, and VACUUM may give their positions to other rows while the transaction goes on.
 
+use crate::state::partitions::{self, Partitions, Tid};
 use pgrx::pg_sys::{self, CommandId};
 use std::collections::BTreeMap;
 use std::ops::Range;
-
-/// Position of a version of a row in its table.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Tid {
-    pub block: u32,
-    pub offset: u16,
-}
 
 /// The first version of a changed row.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct First {
     pub tid: Tid,
-    /// True if the version existed before the change, false if the change inserted it.
-    pub existed: bool,
+    pub origin: Origin,
+}
+
+/// The reason for which a version is noted.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Origin {
+    /// The version existed before the change.
+    Existed,
+    Inserted,
+    /// The version came with its partition, under the key of a row that the transaction had changed.
+    Attached,
+    /// The row went to another partition. The next note says where. Neither version is the row's first.
+    MovedFrom,
+    MovedTo,
 }
 
 /// Changes to one table.
@@ -59,6 +65,7 @@ impl TableChanges {
 pub struct Changes {
     /// Notes by table. Within a subtransaction they outlast their events, which a rollback would undo.
     tables: BTreeMap<u32, TableChanges>,
+    pub partitions: Partitions,
     progress: Progress,
 }
 
@@ -80,12 +87,14 @@ struct Progress {
 /// The changes at the start of a subtransaction.
 pub struct Savepoint {
     counts: BTreeMap<u32, usize>,
+    partitions: partitions::Savepoint,
     progress: Progress,
 }
 
 impl Changes {
     pub const NONE: Changes = Changes {
         tables: BTreeMap::new(),
+        partitions: Partitions::NONE,
         progress: Progress {
             unwritten: BTreeMap::new(),
             written_before: None,
@@ -102,6 +111,12 @@ impl Changes {
     /// Returns the tables with changes that are not events yet.
     pub fn tables(&self) -> impl Iterator<Item = pg_sys::Oid> {
         self.progress.unwritten.keys().copied().map(pg_sys::Oid::from)
+    }
+
+    /// Returns the notes of a table that are not events yet.
+    pub fn unwritten(&self, table: pg_sys::Oid) -> &[First] {
+        let notes = self.tables.get(&table.to_u32()).zip(self.progress.unwritten.get(&table.to_u32()));
+        notes.map_or(&[], |(all, numbers)| &all.rows[numbers.clone()])
     }
 
     /// Returns true if no other tables than these have changes.
@@ -123,7 +138,7 @@ impl Changes {
             changes.contexts.push((number, context.map(str::to_owned)));
         }
         changes.rows.push(first);
-        self.progress.is_act |= !first.existed;
+        self.progress.is_act |= first.origin == Origin::Inserted;
         let unwritten = self.progress.unwritten.entry(table.to_u32()).or_insert(number..number);
         unwritten.end += 1;
         unwritten.len() == 1
@@ -167,12 +182,13 @@ impl Changes {
 
     pub fn savepoint(&self) -> Savepoint {
         let counts = self.tables.iter().map(|(table, changes)| (*table, changes.rows.len())).collect();
-        Savepoint { counts, progress: self.progress.clone() }
+        Savepoint { counts, partitions: self.partitions.savepoint(), progress: self.progress.clone() }
     }
 
     /// Drops the notes since a savepoint, and brings back the earlier ones whose events the rollback undoes.
-    pub fn roll_back_to(&mut self, Savepoint { counts, progress }: Savepoint) {
+    pub fn roll_back_to(&mut self, Savepoint { counts, partitions, progress }: Savepoint) {
         self.tables.retain(|table, changes| counts.get(table).map(|count| changes.truncate(*count)).is_some());
+        self.partitions.roll_back_to(partitions);
         self.progress = progress;
     }
 }

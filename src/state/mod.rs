@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `shared`, `mailbox`, `writers`, `preload` | from start to stop of the server, in shared memory |
 //! | `lane_heads`, `last_writers`, `change_log`, `promises`, `callers`, `unwritten` | the same |
-//! | `transaction`, `changes`, `event_cache`, `step` | a transaction |
+//! | `transaction`, `changes`, `partitions`, `event_cache`, `step` | a transaction |
 //! | `appending`, `drop_permission` | a statement |
 //! | `stream` | until a stream's table changes |
 //! | `head_cache` | until a stream's events change |
@@ -24,6 +24,7 @@ pub mod head_cache;
 pub mod lane_heads;
 pub mod last_writers;
 pub mod mailbox;
+pub mod partitions;
 pub mod place;
 pub mod preload;
 pub mod promises;

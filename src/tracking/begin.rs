@@ -10,8 +10,10 @@
 use crate::catalog::RowEvent;
 use crate::error::Result;
 use crate::pg::boundary::{check_interrupts, try_pg};
-use crate::pg::spi;
+use crate::pg::{partition, spi};
 use crate::settings;
+use crate::state::partitions::Tid;
+use crate::state::transaction;
 use crate::tracking::changes::write_moves;
 use crate::tracking::content::{Before, Content};
 use crate::tracking::events::Appender;
@@ -81,6 +83,28 @@ pub unsafe fn catch_up(
     // SAFETY: the caller's promise.
     let mut versions = unsafe { Versions::of(relation) };
     let (mut gone, mut came) = (Vec::new(), Vec::new());
+    for leaf in spi::with_latest_snapshot(|| partition::leaves(tracked.table))? {
+        let number = if leaf == tracked.table { 0 } else { transaction::with(|t| t.changes.partitions.number(leaf))? };
+        versions.open(number)?;
+        let (mut gone_here, mut came_here) = changed_in(&mut versions, number, since, until)?;
+        gone.append(&mut gone_here);
+        came.append(&mut came_here);
+    }
+    spi::as_table_owner(tracked.table, || {
+        // SAFETY: as above.
+        spi::with_latest_snapshot(|| unsafe { write_moves(versions, tracked, &gone, &came) })
+    })
+}
+
+/// Returns the versions that have gone from a partition or table, and those that have come.
+fn changed_in(
+    versions: &mut Versions,
+    partition: u16,
+    since: &Snapshot,
+    until: Option<&Snapshot>,
+) -> Result<(Vec<Tid>, Vec<Tid>)> {
+    let relation = versions.relation(partition);
+    let (mut gone, mut came) = (Vec::new(), Vec::new());
     // SAFETY: the map's buffer is released at the end; an error leaves that to the transaction's abort.
     unsafe {
         let blocks = pg_sys::RelationGetNumberOfBlocksInFork(relation, pg_sys::ForkNumber::MAIN_FORKNUM);
@@ -90,7 +114,7 @@ pub unsafe fn catch_up(
             if u32::from(status) & pg_sys::VISIBILITYMAP_ALL_VISIBLE != 0 {
                 continue;
             }
-            for place in versions.changed_since(since.get(), block) {
+            for place in versions.changed_since(since.get(), partition, block) {
                 let Some(version) = versions.at(place) else { continue };
                 let is_shown = match until {
                     Some(until) => versions.shows(until.get(), &version),
@@ -108,9 +132,5 @@ pub unsafe fn catch_up(
             pg_sys::ReleaseBuffer(map);
         }
     }
-    drop(versions);
-    spi::as_table_owner(tracked.table, || {
-        // SAFETY: as above.
-        spi::with_latest_snapshot(|| unsafe { write_moves(relation, tracked, &gone, &came) })
-    })
+    Ok((gone, came))
 }

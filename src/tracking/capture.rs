@@ -11,18 +11,17 @@
 use crate::catalog;
 use crate::error::{Error, Result, internal, state};
 use crate::log::restore;
+use crate::pg::partition::{self, Partition};
 use crate::pg::spi;
-use crate::settings;
 use crate::sql_function;
-use crate::state::changes::{First, TableChanges};
+use crate::state::changes::TableChanges;
 use crate::state::transaction;
 use crate::tracking::changes::{Expected, write};
-use crate::tracking::content::{Row, is_same};
-use crate::tracking::options::{home, interleaved, series};
+use crate::tracking::options::series;
+use crate::tracking::row_change::RowChange;
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::unfinished::{are_written, unfinished_tables};
-use crate::tracking::versions::{self, tid_of};
-use crate::tracking::{blank, commit_trigger, merge, reach, refusal, rows, used_keys};
+use crate::tracking::{blank, commit_trigger, first, merge, reach, refusal, rows};
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::rc::Rc;
 
@@ -49,17 +48,10 @@ sql_function! {
                 return Err(refusal::repeated_everywhere((*trigger.tg_relation).rd_id, arriving)?.into());
             }
             match trigger.tg_event & pg_sys::TRIGGER_EVENT_OPMASK {
-                pg_sys::TRIGGER_EVENT_TRUNCATE => truncate(trigger.tg_relation)?,
+                pg_sys::TRIGGER_EVENT_TRUNCATE => truncate((*trigger.tg_relation).rd_id)?,
                 event => {
-                    let tracked = table::of_relation(trigger.tg_relation)?;
-                    refusal::refuse_unfit_row(&tracked, trigger, event)?;
-                    if event == pg_sys::TRIGGER_EVENT_INSERT {
-                        used_keys::refuse_used_key(&tracked)?;
-                    }
-                    if tracked.is_watched {
-                        watch(&tracked, trigger, event)?;
-                    }
-                    note(trigger, event)?;
+                    let (tracked, partition) = table::of_trigger(trigger)?;
+                    RowChange { tracked: &tracked, partition: partition.as_deref(), trigger, event }.note()?;
                 }
             }
         }
@@ -67,54 +59,16 @@ sql_function! {
     }
 }
 
-/// Raises an error if the table's options forbid a change, and notes whether it adds to a sum.
-unsafe fn watch(tracked: &Tracked, trigger: &pg_sys::TriggerData, event: u32) -> Result<()> {
-    // SAFETY: a row trigger's data, whose slots hold rows of the table.
-    unsafe {
-        let (old, new) = match (event, Row::of_slot(trigger.tg_trigslot)) {
-            (pg_sys::TRIGGER_EVENT_INSERT, row) => (None, Some(row)),
-            (pg_sys::TRIGGER_EVENT_UPDATE, row) => (Some(row), Some(Row::of_slot(trigger.tg_newslot))),
-            (_, row) => (Some(row), None),
-        };
-        home::refuse_stranger(tracked, old.as_ref(), new.as_ref())?;
-        let Some(new) = new else { return Ok(()) };
-        series::refuse_unfit(tracked, old.as_ref(), &new)?;
-        let Some(old) = old else { return interleaved::refuse_stray_key(tracked, &new) };
-        if tracked.columns.iter().any(|column| column.is_sum && !is_same(column, &old, &new)) {
-            transaction::with(|t| t.changes.note_amount());
-        }
-    }
-    Ok(())
-}
-
-/// Notes the first version of a changed row, unless it is noted already.
-unsafe fn note(trigger: &pg_sys::TriggerData, event: u32) -> Result<()> {
-    // SAFETY: a row trigger's data.
-    unsafe {
-        let (relation, tuple) = (trigger.tg_relation, &*trigger.tg_trigtuple);
-        let existed = event != pg_sys::TRIGGER_EVENT_INSERT;
-        let written_before = transaction::with(|t| t.changes.written_before((*relation).rd_id));
-        if existed && !versions::existed(relation, tuple.t_data, written_before) {
-            return Ok(());
-        }
-        let first = First { tid: tid_of(&tuple.t_self), existed };
-        let add = |context: Option<&str>| transaction::with(|t| t.changes.add((*relation).rd_id, first, context));
-        if !settings::with_context(add) {
-            return Ok(());
-        }
-        let tracked = table::of_relation(relation)?;
-        blank::before_write(&tracked)?;
-        commit_trigger::queue_for(&tracked)
-    }
-}
-
-/// Writes an event for each row that TRUNCATE is about to delete.
-unsafe fn truncate(relation: pg_sys::Relation) -> Result<()> {
+/// Writes an event for each row that TRUNCATE is about to delete. Each partition has a trigger for its own rows.
+fn truncate(table: Oid) -> Result<()> {
     write_all()?;
-    // SAFETY: an open relation.
-    unsafe {
-        blank::before_write(&*table::of_relation(relation)?)?;
-        rows::delete_all(relation, &*table::of_relation(relation)?)?;
+    let root = if catalog::is_tracked(table)? { table } else { partition::root(table)? };
+    // A partition that was dumped by itself has only this trigger.
+    let Some(tracked) = table::find(root)? else { return Ok(()) };
+    blank::before_write(&tracked)?;
+    Partition::within(root, table)?.map_or(Ok(()), |partition| refusal::refuse_detaching(table, &partition))?;
+    if !partition::is_partitioned(table) {
+        rows::delete_all(table, &*first::reread(&tracked)?)?;
     }
     are_written()
 }
@@ -210,7 +164,7 @@ fn open(table: Oid, changes: TableChanges) -> Result<Option<Changed>> {
             return Ok(None);
         }
         let tracked = table::of_relation(relation)?;
-        if (*relation).rd_tableam.is_null() {
+        if (*relation).rd_tableam.is_null() && !tracked.is_partitioned {
             return Err(internal("a tracked table has no storage"));
         }
         Ok(Some(Changed { relation, tracked, changes }))

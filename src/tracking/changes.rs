@@ -9,7 +9,8 @@ use crate::catalog::RowEvent;
 use crate::error::{Result, internal};
 use crate::pg::boundary::check_interrupts;
 use crate::settings;
-use crate::state::changes::{First, TableChanges, Tid};
+use crate::state::changes::{First, Origin, TableChanges};
+use crate::state::partitions::Tid;
 use crate::state::transaction;
 use crate::tracking::content::{Before, Content, Row};
 use crate::tracking::events::Appender;
@@ -21,7 +22,7 @@ use gundb_core::Json;
 use gundb_core::tracked::{BECAME, DELETED, INSERTED, UPDATED, WAS};
 use pgrx::PgMemoryContexts;
 use pgrx::pg_sys::{self, Oid};
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// Rows that were written because the events say so. Only what differs from them is a change.
@@ -35,10 +36,8 @@ pub struct Expected {
 /// is updated.
 ///
 /// # Safety
-/// `relation` is the table that `tracked` describes, open.
-pub unsafe fn write_moves(relation: pg_sys::Relation, tracked: &Tracked, gone: &[Tid], came: &[Tid]) -> Result<()> {
-    // SAFETY: the caller's promise.
-    let versions = unsafe { Versions::of(relation) };
+/// The versions are those of the table that `tracked` describes.
+pub unsafe fn write_moves(versions: Versions, tracked: &Tracked, gone: &[Tid], came: &[Tid]) -> Result<()> {
     let (content, appender) = (Content::of(tracked), Appender::open(tracked)?);
     let mut writer =
         Writer { tracked, versions, content, appender, expected: None, moves: Vec::new(), unmerged: Vec::new() };
@@ -78,7 +77,7 @@ pub unsafe fn write(
     expected: Option<&Expected>,
 ) -> Result<Vec<String>> {
     // SAFETY: the caller's promise.
-    let versions = unsafe { Versions::of(relation) };
+    let versions = unsafe { Versions::of_notes(relation, &changes.rows)? };
     let (content, appender) = (Content::of(tracked), Appender::open(tracked)?);
     let mut writer = Writer { tracked, versions, content, appender, expected, moves: Vec::new(), unmerged: Vec::new() };
     let mut memory = PgMemoryContexts::new("gundb changed rows");
@@ -89,9 +88,19 @@ pub unsafe fn write(
         check_interrupts()
     };
     // If rows were only inserted, none can have returned under its key.
-    let can_return = changes.rows.iter().any(|first| first.existed);
+    let can_return = changes.rows.iter().any(|first| first.origin == Origin::Existed);
+    let mut attached = BTreeSet::new();
     for (number, first) in changes.rows.iter().enumerate() {
-        in_memory(&mut || writer.take(changes, number, *first, can_return))?;
+        let is_first = match first.origin {
+            // An attached version is noted again when it is changed.
+            Origin::Existed => !attached.contains(&first.tid),
+            Origin::Attached => attached.insert(first.tid),
+            Origin::Inserted => true,
+            Origin::MovedFrom | Origin::MovedTo => false,
+        };
+        if is_first {
+            in_memory(&mut || writer.take(changes, number, *first, can_return))?;
+        }
     }
     writer.match_keys(&mut in_memory)?;
     for i in 0..writer.moves.len() {
@@ -136,7 +145,7 @@ impl<'a> Writer<'a> {
     fn take(&mut self, changes: &TableChanges, number: usize, first: First, can_return: bool) -> Result<()> {
         let before = self.versions.at(first.tid).ok_or_else(|| internal("a changed row is gone"))?;
         let tid = before.tid();
-        if !first.existed {
+        if first.origin != Origin::Existed {
             let Some(after) = self.versions.last_of(before) else { return Ok(()) };
             if can_return {
                 return self.moved(&after, number, KeyChange::Added);

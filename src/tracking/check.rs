@@ -1,14 +1,15 @@
 //! The steps of the [self-check](crate::self_check) in a tracked table. Rows that are late or wait for a cut are
-//! skipped, since `gundb.pending` lists them.
+//! skipped, since `gundb.pending` lists them. So are hidden rows, whose events still count for the digests.
 
 use crate::catalog;
 use crate::error::{Result, internal};
 use crate::pg::scan::{Stored, Visibility};
-use crate::pg::spi;
+use crate::pg::{partition, spi};
 use crate::tracking::column::Column;
 use crate::tracking::content::{Content, Row};
 use crate::tracking::histories::{Histories, change, with_histories};
 use crate::tracking::lookup::{Lookup, with_lookup};
+use crate::tracking::partitions::placement::is_hidden;
 use crate::tracking::table::Tracked;
 use crate::tracking::told::{ExpectedRow, alike_everywhere, own_text, told};
 use crate::view::check_cursor::{BlockCursor, KeyCursor, event_mark};
@@ -21,6 +22,8 @@ use gundb_core::{Clock, StreamId};
 #[derive(Default)]
 pub struct Cursor {
     keys: KeyCursor,
+    /// The leaves up to this oid have been read.
+    last_leaf: u32,
     blocks: BlockCursor,
 }
 
@@ -47,13 +50,13 @@ pub fn step(tracked: &Tracked, cursor: &mut Cursor, scope: Scope, found: &mut Ve
                 (expected.collect::<Result<_>>()?, false)
             }
             Scope::All(tally) if !cursor.keys.is_done => (fold_next(histories, &mut cursor.keys, tally)?, true),
-            Scope::All(_) => (next_without_events(histories, lookup, &mut cursor.blocks)?, cursor.blocks.has_more()),
+            Scope::All(_) => next_without_events(histories, lookup, cursor)?,
         };
         let late = catalog::late_among(tracked.table, expected.iter().map(|(key, _)| key.as_str()))?;
         for (key, told) in expected.into_iter().filter(|(key, _)| !late.contains(key)) {
             let problem = match (lookup.find(&key)?, told) {
                 (None, None) => None,
-                (None, Some(_)) => Some(Problem::Missing),
+                (None, Some(_)) => (!is_hidden(tracked, &key)?).then_some(Problem::Missing),
                 (Some(_), None) => Some(Problem::Surplus),
                 // SAFETY: a row of the table.
                 (Some(row), Some(told)) => unsafe { differing_values(tracked, &mut lookup.content, &told, &row)? },
@@ -105,13 +108,21 @@ fn fold_next(histories: &Histories, cursor: &mut KeyCursor, tally: &mut Tally) -
     Ok(expected)
 }
 
-/// Returns the keys of the rows in the next blocks that have no event at all.
-fn next_without_events(histories: &Histories, lookup: &mut Lookup, cursor: &mut BlockCursor) -> Result<Expected> {
-    // SAFETY: the relation is open.
-    let keys = lookup.keys_in(unsafe { cursor.next(lookup.relation) })?;
+/// Returns the keys of the rows in the next blocks that have no event at all, and whether more blocks follow.
+fn next_without_events(histories: &Histories, lookup: &mut Lookup, cursor: &mut Cursor) -> Result<(Expected, bool)> {
+    let mut leaves = partition::leaves(histories.tracked.table)?;
+    leaves.retain(|leaf| leaf.to_u32() > cursor.last_leaf);
+    let Some(&leaf) = leaves.iter().min_by_key(|leaf| leaf.to_u32()) else { return Ok((Vec::new(), false)) };
+    let keys = lookup.next_keys(leaf, &mut cursor.blocks)?;
+    if !cursor.blocks.has_more() {
+        cursor.last_leaf = leaf.to_u32();
+    }
     let without_events = |key: String| Ok(histories.first_marks(&key, 1)?.is_empty().then_some((key, None)));
     // SAFETY: no subtransaction begins.
-    unsafe { histories.with_open_scan(|| keys.into_iter().filter_map(|key| without_events(key).transpose()).collect()) }
+    let surplus = unsafe {
+        histories.with_open_scan(|| keys.into_iter().filter_map(|key| without_events(key).transpose()).collect())
+    }?;
+    Ok((surplus, cursor.blocks.has_more() || leaves.len() > 1))
 }
 
 /// Returns the numbers of the columns in which a row differs from its events. Stale columns are skipped.

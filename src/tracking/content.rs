@@ -13,6 +13,7 @@ use crate::error::{Error, Result, state};
 use crate::pg::boundary::try_pg;
 use crate::pg::datum::{bytes_of, text_of};
 use crate::pg::jsonb;
+use crate::pg::partition::Partition;
 use crate::settings;
 use crate::tracking::column::{Column, Form};
 use crate::tracking::pinned::{self, Settings};
@@ -64,6 +65,18 @@ pub struct Row {
 }
 
 impl Row {
+    pub fn of_nulls(width: usize) -> Row {
+        Row { values: vec![Datum::null(); width], nulls: vec![true; width] }
+    }
+
+    /// Gives a row of a partition the positions of the root.
+    pub fn in_root(self, partition: Option<&Partition>) -> Row {
+        let Some(Partition { places: Some(places), .. }) = partition else { return self };
+        let cell = |place: &Option<usize>| place.map_or((Datum::null(), true), |at| (self.values[at], self.nulls[at]));
+        let (values, nulls) = places.iter().map(cell).unzip();
+        Row { values, nulls }
+    }
+
     /// # Safety
     /// The slot holds a row, into which the values point.
     pub unsafe fn of_slot(slot: *mut pg_sys::TupleTableSlot) -> Row {

@@ -9,8 +9,8 @@
 use crate::catalog;
 use crate::error::{Error, Result, state};
 use crate::log::restore;
-use crate::pg::advisory;
 use crate::pg::spi::{self, as_table_owner};
+use crate::pg::{advisory, partition};
 use crate::state::{stream, transaction};
 use crate::tracking::capture::write_all;
 use crate::tracking::column::Column;
@@ -18,7 +18,7 @@ use crate::tracking::declarations::declare_name;
 use crate::tracking::key::key_places;
 use crate::tracking::keys::{self, Turn};
 use crate::tracking::options::{ranges, series};
-use crate::tracking::rows::with_relation;
+use crate::tracking::partitions::ddl::{self as partitions, Task};
 use crate::tracking::statement::{self, Statement};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::unfinished::{are_written, unfinished_tables};
@@ -29,7 +29,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 /// The work that is left for after a statement. It has nothing to drop if the statement fails.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 pub struct Afterwards {
     /// The tracked table that it alters.
     altered: Option<Oid>,
@@ -38,6 +38,8 @@ pub struct Afterwards {
     guards_keys: Option<Oid>,
     /// The sequence that it alters.
     sequence: Option<Oid>,
+    /// The key of its entry in `TASKS`.
+    tasks: Option<usize>,
 }
 
 /// A tracked table as it was before a statement that alters it.
@@ -46,14 +48,14 @@ struct Before {
     /// The name that a new stream for it would have had.
     name: String,
     was_fit: bool,
-    /// Number of its positions, with those of generated and dropped columns.
-    places: usize,
     statement: Statement,
 }
 
 thread_local! {
     /// The entry of a failed statement stays until the table is altered again.
     static BEFORE: RefCell<BTreeMap<u32, Before>> = const { RefCell::new(BTreeMap::new()) };
+    /// The work on partitions, by the address of the statement. That of a failed one stays until the address is reused.
+    static TASKS: RefCell<BTreeMap<usize, Vec<Task>>> = const { RefCell::new(BTreeMap::new()) };
 }
 
 /// Runs before a utility statement. Returns what [`after`] needs, if it is to be called.
@@ -85,22 +87,21 @@ pub unsafe fn before(node: *const pg_sys::Node, is_subcommand: bool) -> Result<O
     }
     if let Some(sequence) = statement.sequence {
         // Within ALTER TABLE, the table's own turn comes when the whole statement is done.
-        let afterwards = Afterwards { altered: None, rewrites: false, guards_keys: None, sequence: Some(sequence) };
+        let afterwards = Afterwards { sequence: Some(sequence), ..Afterwards::default() };
         return Ok((!is_subcommand && !spi::is_own_ddl() && catalog::notes_columns()?).then_some(afterwards));
     }
     for relative in &statement.relatives {
         if catalog::is_tracked(*relative)? {
-            return Err(unfit(*relative, "it would be part of an inheritance tree")?.into());
+            return Err(refusal::made_unfit(*relative, "it would be part of an inheritance tree")?.into());
         }
     }
-    let mut matters = statement.tables.is_none();
-    for table in statement.tables.iter().flatten() {
-        // A tracked table of a version before 0.4.0 may be among the descendants.
-        let has_children = catalog::has_children(*table)?;
-        matters |= has_children || catalog::is_tracked(*table)? || catalog::is_history(*table)?;
-    }
-    if !matters {
-        return Ok(None);
+    let tasks = spi::with_latest_snapshot(|| partitions::before(&statement))?;
+    let tasks = (!tasks.is_empty()).then(|| {
+        TASKS.with_borrow_mut(|all| all.insert(node.addr(), tasks));
+        node.addr()
+    });
+    if !needs_events_first(&statement)? {
+        return Ok(tasks.map(|_| Afterwards { tasks, ..Afterwards::default() }));
     }
     write_all()?;
     if let Some(dropped) = statement.tables.as_ref().filter(|_| statement.drops_tables) {
@@ -110,22 +111,40 @@ pub unsafe fn before(node: *const pg_sys::Node, is_subcommand: bool) -> Result<O
     // SAFETY: the caller's promise.
     unsafe { key_guard::refuse_drop(node)? };
     let guards_keys = (statement.cascades && key_guard::first_without_key(function)?.is_none()).then_some(function);
-    let mut afterwards = Afterwards { altered: None, rewrites: statement.rewrites, guards_keys, sequence: None };
+    let mut afterwards = Afterwards { rewrites: statement.rewrites, guards_keys, tasks, ..Afterwards::default() };
     if let Some(tracked) = statement.altered.map(key_guard::find_with_key).transpose()?.flatten() {
         let (table, name) = (tracked.table, catalog::stream_name_of_table(tracked.table)?);
         let was_fit = objection(table)?.is_none();
-        // SAFETY: the relation is open.
-        let places = with_relation(table, |relation| Ok(unsafe { (*(*relation).rd_att).natts } as usize))?;
-        BEFORE.with_borrow_mut(|before| {
-            before.insert(table.to_u32(), Before { tracked, name, was_fit, places, statement })
-        });
+        BEFORE.with_borrow_mut(|before| before.insert(table.to_u32(), Before { tracked, name, was_fit, statement }));
         afterwards.altered = Some(table);
     }
     Ok(Some(afterwards))
 }
 
+/// Returns whether a statement may change a tracked table, or the versions of its rows. Partitions come and go without
+/// that, so a transaction can delete rows, change the partitions and insert the rows again without making events.
+fn needs_events_first(statement: &Statement) -> Result<bool> {
+    let Some(tables) = &statement.tables else { return Ok(true) };
+    for &table in tables {
+        // A tracked table of a version before 0.4.0 may be among the descendants.
+        let has_heirs = !partition::is_partitioned(table) && catalog::has_children(table)?;
+        let is_rewritten = statement.rewrites_partition && partitions::is_part_of_tracked(table)?;
+        if has_heirs
+            || is_rewritten
+            || catalog::is_any_tracked(&partition::tree(table)?)?
+            || catalog::is_history(table)?
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
 /// Runs after a utility statement.
-pub fn after(Afterwards { altered, rewrites, guards_keys, sequence }: Afterwards) -> Result<()> {
+pub fn after(Afterwards { altered, rewrites, guards_keys, sequence, tasks }: Afterwards) -> Result<()> {
+    for task in tasks.and_then(|key| TASKS.with_borrow_mut(|all| all.remove(&key))).unwrap_or_default() {
+        partitions::after(task)?;
+    }
     if sequence.is_some() && !restore::is_open() {
         ranges::maintain_all()?;
     }
@@ -142,7 +161,7 @@ pub fn after(Afterwards { altered, rewrites, guards_keys, sequence }: Afterwards
         return Err(key_is_fixed(table)?.into());
     }
     let before = altered.and_then(|table| BEFORE.with_borrow_mut(|before| before.remove(&table.to_u32())));
-    let Some(Before { tracked: before, name, was_fit, places, statement }) = before else { return Ok(()) };
+    let Some(Before { tracked: before, name, was_fit, statement }) = before else { return Ok(()) };
     // SAFETY: the relation is open while it is read.
     unsafe {
         let relation = pg_sys::try_relation_open(before.table, pg_sys::AccessShareLock as i32);
@@ -160,7 +179,7 @@ pub fn after(Afterwards { altered, rewrites, guards_keys, sequence }: Afterwards
     }
     let Some(now) = table::find(before.table)? else { return Ok(()) };
     if was_fit && let Some(why) = objection(now.table)? {
-        return Err(unfit(now.table, &why)?.into());
+        return Err(refusal::made_unfit(now.table, &why)?.into());
     }
     for column in now.columns.iter().filter(|column| column.is_sum) {
         let was_fit = |old: &Column| old.place == column.place && refusal::refuse_sum(&before, old).is_ok();
@@ -196,7 +215,7 @@ pub fn after(Afterwards { altered, rewrites, guards_keys, sequence }: Afterwards
         return Ok(());
     };
     if now.layout(origin) != before.layout(origin) {
-        migration::share_columns(&before, &now, origin, places)?;
+        migration::share_columns(&before, &now, origin)?;
     }
     if !migration::follow_types(&before, &*first::reread(&now)?, &statement.computed)? {
         return Err(key_is_fixed(now.table)?.into());
@@ -231,12 +250,6 @@ fn refuse_old_copy(stream: &str) -> Result<()> {
 /// Returns the reason why a table cannot be tracked.
 fn objection(table: Oid) -> Result<Option<String>> {
     Ok(refusal::objection(table, &catalog::trackable(table)?, "")?.map(|(why, _)| why))
-}
-
-fn unfit(table: Oid, why: &str) -> Result<Error> {
-    let label = catalog::quoted_table(table)?;
-    Ok(Error::new(state::IMMUTABLE, format!("the statement would make table {label} unfit for tracking: {why}"))
-        .hint(format!("Stop tracking it first: SELECT gundb.untrack_table({});", catalog::quote_literal(&label))))
 }
 
 fn key_is_fixed(table: Oid) -> Result<Error> {

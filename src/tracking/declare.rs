@@ -4,10 +4,10 @@ use crate::apply::is_replicated_write;
 use crate::catalog::{self, QualifiedName, SCHEMA};
 use crate::error::{Error, Result, internal, state};
 use crate::log::run;
-use crate::pg::boundary;
 use crate::pg::call::Call;
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{as_owner, as_table_owner};
+use crate::pg::{boundary, partition};
 use crate::replication::link_configuration;
 use crate::site::tables::follow_cut;
 use crate::sql_function;
@@ -18,6 +18,7 @@ use crate::tracking::column::Column;
 use crate::tracking::declarations::{Choices, Declarations, declare_choices, declare_name, own_sites, stream_for};
 use crate::tracking::first::{self, Proposals};
 use crate::tracking::options::{follow, series};
+use crate::tracking::partitions::reveal;
 use crate::tracking::refusal::{refuse_exclusion, refuse_stranger, refuse_sum, refuse_unfit};
 use crate::tracking::rows::with_relation;
 use crate::tracking::stage::{self, Arguments};
@@ -72,6 +73,8 @@ pub fn track(table: Oid, options: &Options) -> Result<Tracked> {
     refuse_unfinished(table)?;
     // Two sessions that track one table wait for each other, but those who write to it do not.
     as_table_owner(table, || catalog::lock(table, pg_sys::ShareUpdateExclusiveLock))?;
+    // No partition comes or goes meanwhile.
+    partition::lock_leaves(table, pg_sys::ShareUpdateExclusiveLock)?;
     capture::write_all()?;
     let before = table::find(table)?;
     let tracked = match before.clone() {
@@ -124,6 +127,7 @@ fn not_arrived(stream: &str) -> Error {
 /// Begins the history of a table.
 fn begin(table: Oid, name: &str, options: &Options) -> Result<Tracked> {
     let stream_table = create_stream(table, name)?;
+    catalog::clear_partitions(name)?;
     let arguments = stage::arguments_among(table, name, &Layouts::default(), None)?.values;
     // Sites that join by the table's name must not get the stream of a table that has had that name before.
     let usual = catalog::stream_name_of_table(table)?;
@@ -142,7 +146,7 @@ fn begin(table: Oid, name: &str, options: &Options) -> Result<Tracked> {
         with_relation(table, |relation| unsafe { begin::catch_up(relation, &tracked, &earlier, Some(&snapshot)) })
     };
     catch_up()?;
-    lock::briefly(&[lock::writers(table)], catch_up)?;
+    lock::briefly(&lock::writers(table)?, catch_up)?;
     as_table_owner(table, || catalog::create_track_triggers(table, stream_table, &tracked.arguments))?;
     // SAFETY: as above.
     with_relation(table, |relation| unsafe { begin::catch_up(relation, &tracked, &snapshot, None) })?;
@@ -152,7 +156,7 @@ fn begin(table: Oid, name: &str, options: &Options) -> Result<Tracked> {
 
 /// Tracks a table whose history exists. If other sites share it, the table follows the history; else the other way.
 fn resume(table: Oid, name: &str, stream_table: Oid, options: &Options) -> Result<Tracked> {
-    lock::briefly(&[lock::writers(table), lock::readers(stream_table)], || Ok(()))?;
+    lock::briefly(&[lock::writers(table)?, vec![lock::readers(stream_table)]].concat(), || Ok(()))?;
     let (declarations, own, blank) = (Declarations::read(name)?, own_sites()?, table::find(table)?);
     if blank.as_ref().is_some_and(|blank| !blank.is_blank()) {
         // Its first write has committed meanwhile.
@@ -178,6 +182,7 @@ fn resume(table: Oid, name: &str, stream_table: Oid, options: &Options) -> Resul
         untracked::refuse_forgotten_rows(&tracked)?;
     }
     as_table_owner(table, || catalog::create_track_triggers(table, stream_table, &tracked.arguments))?;
+    reveal::after_pause(&tracked)?;
     if has_members || has_events_of_others(stream_table, &own)? {
         let only_here = tracked.columns.iter().filter(|column| !declarations.knows(&column.declared));
         join::give_rows(&tracked, &first::properties(only_here), options.theirs)?;
@@ -215,7 +220,7 @@ fn start_afresh(tracked: Tracked) -> Result<Tracked> {
 /// has begun apart.
 fn again(table: Oid, stream_table: Oid, options: &Options) -> Result<Tracked> {
     let label = catalog::quoted_table(table)?;
-    lock::briefly(&[lock::writers(table), lock::appenders(stream_table)], || Ok(()))?;
+    lock::briefly(&[lock::writers(table)?, vec![lock::appenders(stream_table)]].concat(), || Ok(()))?;
     index(stream_table)?;
     follow_cut(stream_table)?;
     let mut before = table::find(table)?.ok_or_else(|| internal("a tracked table is not tracked"))?;

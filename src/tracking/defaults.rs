@@ -4,6 +4,7 @@
 
 use crate::error::Result;
 use crate::pg::boundary::try_pg;
+use crate::pg::partition::{self, Partition};
 use crate::pg::relation::attribute;
 use crate::pg::spi;
 use crate::tracking::column::Column;
@@ -22,13 +23,20 @@ unsafe extern "C-unwind" {
 /// Returns the value that ADD COLUMN gave to existing rows, if PostgreSQL still has it. It keeps the value through DROP
 /// DEFAULT, but not through a rewrite of the table or a dump.
 pub fn added_value(table: Oid, column: &Column) -> Result<Option<String>> {
+    // A partitioned table has no such value itself, and neither have the partitions that came later.
+    let mut values = partition::leaves(table)?.into_iter().map(|leaf| added_to(table, leaf, column));
+    values.find_map(Result::transpose).transpose()
+}
+
+fn added_to(table: Oid, leaf: Oid, column: &Column) -> Result<Option<String>> {
+    let place = Partition::within(table, leaf)?.map_or(column.place, |partition| partition.place(column.place));
     // SAFETY: a column of the open table, whose descriptor holds the value.
-    with_relation(table, |relation| unsafe {
-        if !(*attribute((*relation).rd_att, column.place)).atthasmissing {
+    with_relation(leaf, |relation| unsafe {
+        if !(*attribute((*relation).rd_att, place)).atthasmissing {
             return Ok(None);
         }
         let mut is_null = true;
-        let value = try_pg(|| getmissingattr((*relation).rd_att, column.place as i32 + 1, &mut is_null))?;
+        let value = try_pg(|| getmissingattr((*relation).rd_att, place as i32 + 1, &mut is_null))?;
         spi::as_table_owner(table, || json_of(column, (!is_null).then_some(value))).map(Some)
     })
 }

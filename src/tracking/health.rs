@@ -4,10 +4,11 @@ use crate::error::Result;
 use crate::monitoring::may_quote;
 use crate::pg::call::ret;
 use crate::pg::scan::Visibility;
-use crate::pg::spi;
+use crate::pg::{partition, spi};
 use crate::tracking::declarations::own_sites;
 use crate::tracking::histories::{Histories, with_histories};
 use crate::tracking::options::health::Findings;
+use crate::tracking::partitions::hidden;
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::{blank, clashes, first, keys, reach, refusal, stage};
 use crate::view::build::clock_of;
@@ -41,8 +42,7 @@ fn all_problems() -> Result<Vec<Problem>> {
     let (mut all, mut of_options) = (Vec::new(), Findings::default());
     for (table, _) in catalog::tracked_tables()? {
         let mut found = Vec::new();
-        // SAFETY: conditional, so it never waits.
-        if !unsafe { pg_sys::ConditionalLockRelationOid(table, pg_sys::AccessShareLock as i32) } {
+        if !partition::tree(table)?.into_iter().all(|one| partition::try_lock(one, pg_sys::AccessShareLock)) {
             let label = catalog::quoted_table(table)?;
             found.push(Problem::locked(format!("Table {label} is locked and cannot be checked now.")));
         } else if let Some(tracked) = table::find(table)? {
@@ -119,6 +119,7 @@ fn problems(
             None => problem.command("Run", call("untrack_table", &label)),
         });
     }
+    found.extend(hidden::note(tracked, &label)?);
     clashes::problems(histories, found)?;
     let writers = BTreeSet::from_iter(clock.iter().map(|head| Some(head.site).filter(|site| !own.contains(site))));
     of_options.of_table(tracked, &label, writers.len())?;

@@ -8,17 +8,17 @@ use crate::error::{Error, Result, state};
 use crate::pg::scan::Visibility;
 use crate::pg::{boundary, spi};
 use crate::tracking::column::Column;
-use crate::tracking::content::Before;
+use crate::tracking::content::{self, Before, Content};
 use crate::tracking::conversion::shown;
 use crate::tracking::events::Appender;
-use crate::tracking::histories::{Histories, with_histories};
+use crate::tracking::histories::{Histories, History, with_histories};
 use crate::tracking::sync::{appending_for_each_key, write_unspoken};
 use crate::tracking::table::Tracked;
 use crate::tracking::told::{ExpectedRow, own_text, told};
 use gundb_core::fold::{REVERTED, revert_id};
 use gundb_core::json::Object;
 use gundb_core::retention::Hole;
-use gundb_core::tracked::{Action, Change, DELETED, INSERTED, Row, UPDATED, row_id};
+use gundb_core::tracked::{Action, Change, Cut, DELETED, INSERTED, Row, UPDATED, row_id};
 use gundb_core::{Json, Limits, SiteId, StreamId, quantity};
 use uuid::Uuid;
 
@@ -26,22 +26,67 @@ use uuid::Uuid;
 /// the history, unless `theirs`. The values of the properties that are `only_here` become events, or they would be lost
 /// when another site adds such a column.
 pub fn give_rows(tracked: &Tracked, only_here: &[String], theirs: bool) -> Result<()> {
-    let (stream, mut differences) = (StreamId::of_name(&tracked.stream), Differences::new(tracked));
-    let cut = spi::with_latest_snapshot(|| catalog::cut(stream, CutFor::Rows))?;
-    // Closed history still tells that a row was deleted, as far as this site has it.
-    let has_events =
-        |key: &str| with_histories(tracked, Visibility::Latest, |all| Ok(!all.first_marks(key, 1)?.is_empty()));
-    let (mut given, mut examples) = (0, Vec::new());
+    let mut joiner = Joiner::new(tracked, only_here)?;
     appending_for_each_key(tracked, |content, key, row, history| {
-        let Some(row) = row else { return Ok(None) };
         // SAFETY: a row of the table.
+        row.map_or(Ok(None), |row| unsafe { joiner.meet(content, key, row, history) })
+    })?;
+    if !theirs {
+        joiner.differences.refuse()?;
+    }
+    joiner.warn_of_closed_history()?;
+    write_unspoken(tracked, only_here, "null").map(drop)
+}
+
+/// Compares the rows of a table, or of a new partition, with the history.
+pub struct Joiner<'a> {
+    tracked: &'a Tracked,
+    only_here: &'a [String],
+    stream: StreamId,
+    cut: Option<Cut>,
+    differences: Differences<'a>,
+    /// Number of the rows that the history did not know, and the first of their keys.
+    given: u64,
+    examples: Vec<String>,
+}
+
+impl<'a> Joiner<'a> {
+    pub fn new(tracked: &'a Tracked, only_here: &'a [String]) -> Result<Joiner<'a>> {
+        let stream = StreamId::of_name(&tracked.stream);
+        let cut = spi::with_latest_snapshot(|| catalog::cut(stream, CutFor::Rows))?;
+        Ok(Joiner {
+            tracked,
+            only_here,
+            stream,
+            cut,
+            differences: Differences::new(tracked),
+            given: 0,
+            examples: Vec::new(),
+        })
+    }
+
+    /// Returns the event that a row needs, and notes if it differs from its history.
+    ///
+    /// # Safety
+    /// The row is one of the table's.
+    pub unsafe fn meet(
+        &mut self,
+        content: &mut Content,
+        key: &str,
+        row: &content::Row,
+        history: &History,
+    ) -> Result<Option<RowEvent>> {
+        let Joiner { tracked, only_here, stream, cut, differences, given, examples } = self;
+        // Closed history still tells that a row was deleted, as far as this site has it.
+        let has_events = || with_histories(tracked, Visibility::Latest, |all| Ok(!all.first_marks(key, 1)?.is_empty()));
+        // SAFETY: the caller's promise.
         unsafe {
-            if history.changes().is_empty() && (cut.is_none() || !has_events(key)?) {
+            if history.changes().is_empty() && (cut.is_none() || !has_events()?) {
                 let data = content.data(Before::Nothing, row)?.unwrap_or_default();
-                given += 1;
+                *given += 1;
                 examples.extend((examples.len() < Differences::EXAMPLES_MAX).then(|| key.to_owned()));
                 // A row whose delete is closed must not get the id of its first life again.
-                let id = Some(cut.iter().fold(row_id(stream, &data), |id, cut| Uuid::new_v5(&cut.id, id.as_bytes())));
+                let id = Some(cut.iter().fold(row_id(*stream, &data), |id, cut| Uuid::new_v5(&cut.id, id.as_bytes())));
                 return Ok(Some(RowEvent { id, ..RowEvent::new(INSERTED, key.to_owned(), data) }));
             }
             let shared = |(json, column): (Option<_>, &Column)| json.filter(|_| !only_here.contains(&column.property));
@@ -51,20 +96,34 @@ pub fn give_rows(tracked: &Tracked, only_here: &[String], theirs: bool) -> Resul
             differences.compare(key, Some(here), there)?;
             Ok(counters.map(|data| RowEvent::new(UPDATED, key.to_owned(), data.to_string())))
         }
-    })?;
-    if !theirs {
-        differences.refuse()?;
     }
-    if let Some(cut) = cut.filter(|_| given > 0)
-        && spi::with_latest_snapshot(|| catalog::holes(Some(stream)))?.iter().any(Hole::is_taken)
-    {
-        let (label, rows, time) =
-            (catalog::quoted_table(tracked.table)?, quantity(given, "row"), cut.before.time_text());
-        let warning = Error::new(b"01000", format!("table {label} gives {rows} to the other sites"))
-            .detail(format!("They may have deleted these before {time}. The first keys: {}.", examples.join(", ")));
-        boundary::warn_client(warning.hint("If the table is an old copy, delete these rows."))?;
+
+    /// Fails if rows of a table that is being attached differ from the history.
+    pub fn refuse_partition(&self, label: &str) -> Result<()> {
+        let Differences { count, examples, .. } = &self.differences;
+        if *count == 0 {
+            return Ok(());
+        }
+        let root = catalog::quoted_table(self.tracked.table)?;
+        let message = format!("table {label} differs from the history of {root} in {}", quantity(*count, "row"));
+        let hint = format!("Delete those rows from {label}, and attach it again. It then gets the history's rows.");
+        Err(Error::new(state::BEGUN_APART, message).detail(examples.join("\n")).hint(hint).into())
     }
-    write_unspoken(tracked, only_here, "null").map(drop)
+
+    /// Warns if rows were given whose deletes this site may have dropped.
+    pub fn warn_of_closed_history(self) -> Result<()> {
+        let Joiner { tracked, stream, cut, given, examples, .. } = self;
+        if let Some(cut) = cut.filter(|_| given > 0)
+            && spi::with_latest_snapshot(|| catalog::holes(Some(stream)))?.iter().any(Hole::is_taken)
+        {
+            let (label, rows, time) =
+                (catalog::quoted_table(tracked.table)?, quantity(given, "row"), cut.before.time_text());
+            let warning = Error::new(b"01000", format!("table {label} gives {rows} to the other sites"))
+                .detail(format!("They may have deleted these before {time}. The first keys: {}.", examples.join(", ")));
+            boundary::warn_client(warning.hint("If the table is an old copy, delete these rows."))?;
+        }
+        Ok(())
+    }
 }
 
 /// Returns this site's counters that have risen while the table was not tracked, since their numbers are used.
@@ -179,7 +238,7 @@ impl<'a> Differences<'a> {
         Ok(None)
     }
 
-    fn refuse(self) -> Result<()> {
+    fn refuse(&self) -> Result<()> {
         if self.count == 0 {
             return Ok(());
         }

@@ -5,17 +5,22 @@
 use crate::error::{Result, internal};
 use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::boundary::{check_interrupts, try_pg};
+use crate::pg::partition::Partition;
 use crate::pg::relation::find_key;
 use crate::pg::rewrite;
 use crate::pg::scan;
 use crate::tracking::content::{Content, Row};
 use crate::tracking::merge::Input;
+use crate::tracking::partitions::placement::{self, Placement};
 use crate::tracking::rows::with_relation;
 use crate::tracking::table::Tracked;
 use crate::tracking::told::key_texts;
+use crate::view::check_cursor::BlockCursor;
 use core::ptr::null_mut;
-use pgrx::pg_sys::{self, Datum, ScanDirection::ForwardScanDirection};
-use std::ops::Range;
+use pgrx::pg_sys::{self, Datum, Oid, ScanDirection::ForwardScanDirection};
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::rc::Rc;
 
 type Slot = *mut pg_sys::TupleTableSlot;
 
@@ -27,9 +32,17 @@ unsafe extern "C-unwind" {
 /// An open tracked table. What it allocates through PostgreSQL stays in the current memory context.
 pub struct Lookup<'a> {
     pub content: Content<'a>,
-    pub relation: pg_sys::Relation,
     tracked: &'a Tracked,
     input: Input<'a>,
+    key_index: Oid,
+    /// The table itself, or those of its partitions that were read.
+    leaves: BTreeMap<u32, Leaf>,
+}
+
+struct Leaf {
+    relation: pg_sys::Relation,
+    partition: Option<Rc<Partition>>,
+    index: pg_sys::Relation,
     scan: pg_sys::IndexScanDesc,
     /// A condition for each column of the key.
     conditions: Vec<pg_sys::ScanKeyData>,
@@ -40,37 +53,61 @@ pub struct Lookup<'a> {
 pub fn with_lookup<T>(tracked: &Tracked, f: impl FnOnce(&mut Lookup) -> Result<T>) -> Result<T> {
     // SAFETY: what is opened is closed; after an error, the rollback does that.
     with_relation(tracked.table, |relation| unsafe {
-        let index = find_key(relation).ok_or_else(|| internal("a tracked table has no key"))?;
-        let index = pg_sys::index_open(index, pg_sys::AccessShareLock as i32);
-        let condition = |at: usize| {
-            let (kind, equal) = (*(*index).rd_opcintype.add(at), pg_sys::BTEqualStrategyNumber as u16);
-            let operator = pg_sys::get_opfamily_member(*(*index).rd_opfamily.add(at), kind, kind, equal as i16);
-            let condition = scan::key(at, equal, pg_sys::get_opcode(operator).to_u32(), Datum::null());
-            pg_sys::ScanKeyData { sk_collation: *(*index).rd_indcollation.add(at), ..condition }
-        };
-        let (conditions, snapshot) = ((0..tracked.key.len()).map(condition).collect(), pg_sys::GetActiveSnapshot());
-        rewrite::check(tracked.table, snapshot)?;
-        #[cfg(not(feature = "pg18"))]
-        let scan = pg_sys::index_beginscan(relation, index, snapshot, tracked.key.len() as i32, 0);
-        #[cfg(feature = "pg18")]
-        let scan = pg_sys::index_beginscan(relation, index, snapshot, null_mut(), tracked.key.len() as i32, 0);
-        let (content, input) = (Content::of(tracked), Input::of(tracked, pg_sys::CurrentMemoryContext));
-        let slot = pg_sys::table_slot_create(relation, null_mut());
-        let value = f(&mut Lookup { content, relation, tracked, input, scan, conditions, slot })?;
-        pg_sys::ExecDropSingleTupleTableSlot(slot);
-        pg_sys::index_endscan(scan);
-        pg_sys::index_close(index, pg_sys::NoLock as i32);
+        let key_index = find_key(relation).ok_or_else(|| internal("a tracked table has no key"))?;
+        let input = Input::of(tracked, pg_sys::CurrentMemoryContext);
+        let mut lookup = Lookup { content: Content::of(tracked), tracked, input, key_index, leaves: BTreeMap::new() };
+        let value = f(&mut lookup)?;
+        for Leaf { relation, index, scan, slot, .. } in lookup.leaves.into_values() {
+            pg_sys::ExecDropSingleTupleTableSlot(slot);
+            pg_sys::index_endscan(scan);
+            pg_sys::index_close(index, pg_sys::NoLock as i32);
+            pg_sys::relation_close(relation, pg_sys::NoLock as i32);
+        }
         Ok(value)
     })
 }
 
+impl Leaf {
+    fn open(tracked: &Tracked, leaf: Oid, key_index: Oid) -> Result<Leaf> {
+        // SAFETY: `with_lookup` closes all.
+        unsafe {
+            let relation = pg_sys::relation_open(leaf, pg_sys::AccessShareLock as i32);
+            let partition = Partition::within(tracked.table, leaf)?;
+            let index = partition.as_ref().map_or(key_index, |partition| partition.index(key_index));
+            let index = pg_sys::index_open(index, pg_sys::AccessShareLock as i32);
+            let condition = |at: usize| {
+                let (kind, equal) = (*(*index).rd_opcintype.add(at), pg_sys::BTEqualStrategyNumber as u16);
+                let operator = pg_sys::get_opfamily_member(*(*index).rd_opfamily.add(at), kind, kind, equal as i16);
+                let condition = scan::key(at, equal, pg_sys::get_opcode(operator).to_u32(), Datum::null());
+                pg_sys::ScanKeyData { sk_collation: *(*index).rd_indcollation.add(at), ..condition }
+            };
+            let (conditions, snapshot) = ((0..tracked.key.len()).map(condition).collect(), pg_sys::GetActiveSnapshot());
+            rewrite::check(leaf, snapshot)?;
+            #[cfg(not(feature = "pg18"))]
+            let scan = pg_sys::index_beginscan(relation, index, snapshot, tracked.key.len() as i32, 0);
+            #[cfg(feature = "pg18")]
+            let scan = pg_sys::index_beginscan(relation, index, snapshot, null_mut(), tracked.key.len() as i32, 0);
+            let slot = pg_sys::table_slot_create(relation, null_mut());
+            Ok(Leaf { relation, partition, index, scan, conditions, slot })
+        }
+    }
+}
+
 impl Lookup<'_> {
+    fn leaf(&mut self, leaf: Oid) -> Result<&mut Leaf> {
+        Ok(match self.leaves.entry(leaf.to_u32()) {
+            Entry::Occupied(entry) => entry.into_mut(),
+            Entry::Vacant(entry) => entry.insert(Leaf::open(self.tracked, leaf, self.key_index)?),
+        })
+    }
+
     /// Returns the row of a key. Its values live until the next call.
     pub fn find(&mut self, key: &str) -> Result<Option<Row>> {
-        let Lookup { tracked, input, conditions, .. } = self;
+        let tracked = self.tracked;
+        let mut key_row = Row::of_nulls(tracked.width);
         let read = || {
-            for ((number, text), condition) in tracked.key.iter().zip(key_texts(tracked, key)?).zip(&mut *conditions) {
-                condition.sk_argument = input.text(*number, Some(&text))?.unwrap_or(Datum::null());
+            for (number, text) in tracked.key.iter().zip(key_texts(tracked, key)?) {
+                key_row.set(tracked.columns[*number].place, self.input.text(*number, Some(&text))?);
             }
             Ok(())
         };
@@ -78,21 +115,29 @@ impl Lookup<'_> {
         if attempt(LockTimeout::Session, read)?.is_err() {
             return Ok(None);
         }
-        let (scan, slot) = (self.scan, self.slot);
         // SAFETY: the conditions have values of the key's types, and the slot is the table's.
         unsafe {
+            let Placement::In(leaf) = placement::of_row(tracked, &key_row)? else { return Ok(None) };
+            let &mut Leaf { scan, slot, ref mut conditions, ref partition, .. } = self.leaf(leaf)?;
+            for (number, condition) in tracked.key.iter().zip(&mut *conditions) {
+                condition.sk_argument = key_row.values[tracked.columns[*number].place];
+            }
             pg_sys::index_rescan(scan, conditions.as_mut_ptr(), conditions.len() as i32, null_mut(), 0);
             if !try_pg(|| index_getnext_slot(scan, ForwardScanDirection, slot))? {
                 return Ok(None);
             }
             // An equal key may be spelt differently, and then has events of its own.
-            let row = Row::of_slot(slot);
+            let row = Row::of_slot(slot).in_root(partition.as_deref());
             Ok((self.content.key(&row)? == key).then_some(row))
         }
     }
 
-    /// Returns the keys of the rows in some blocks.
-    pub fn keys_in(&mut self, blocks: Range<u32>) -> Result<Vec<String>> {
+    /// Returns the keys of the rows in the next blocks of one of the table's leaves.
+    pub fn next_keys(&mut self, leaf: Oid, cursor: &mut BlockCursor) -> Result<Vec<String>> {
+        let &mut Leaf { relation, slot, ref partition, .. } = self.leaf(leaf)?;
+        let partition = partition.clone();
+        // SAFETY: the relation is open.
+        let blocks = unsafe { cursor.next(relation) };
         let Some(last) = blocks.clone().last() else { return Ok(Vec::new()) };
         let (mut keys, mut bounds) = (Vec::new(), [pg_sys::ItemPointerData::default(); 2]);
         let [from, to] = &mut bounds;
@@ -100,18 +145,18 @@ impl Lookup<'_> {
         pgrx::itemptr::item_pointer_set_all(to, last, u16::MAX);
         // SAFETY: the steps of table_beginscan_tidrange; the slot is the table's.
         unsafe {
-            let methods = &*(*self.relation).rd_tableam;
+            let methods = &*(*relation).rd_tableam;
             let (Some(begin), Some(limit), Some(next), Some(end)) =
                 (methods.scan_begin, methods.scan_set_tidrange, methods.scan_getnextslot_tidrange, methods.scan_end)
             else {
                 return Err(internal("the table's access method cannot scan blocks"));
             };
             let options = pg_sys::ScanOptions::SO_TYPE_TIDRANGESCAN | pg_sys::ScanOptions::SO_ALLOW_PAGEMODE;
-            let (relation, slot, snapshot) = (self.relation, self.slot, pg_sys::GetActiveSnapshot());
+            let snapshot = pg_sys::GetActiveSnapshot();
             let scan = try_pg(|| begin(relation, snapshot, 0, null_mut(), null_mut(), options))?;
             limit(scan, from, to);
             while try_pg(|| next(scan, ForwardScanDirection, slot))? {
-                keys.push(self.content.key(&Row::of_slot(slot))?);
+                keys.push(self.content.key(&Row::of_slot(slot).in_root(partition.as_deref()))?);
                 check_interrupts()?;
             }
             end(scan);

@@ -10,6 +10,7 @@ use crate::tracking::content::Before;
 use crate::tracking::events::Appender;
 use crate::tracking::histories::{Histories, with_histories};
 use crate::tracking::lookup::{Lookup, with_lookup};
+use crate::tracking::partitions::placement::is_hidden;
 use crate::tracking::unfinished::are_written;
 use crate::tracking::{blank, merge, table};
 use crate::view::lock;
@@ -19,8 +20,10 @@ use std::collections::BTreeSet;
 
 /// Appends events for what the rows of these keys show or, if `theirs`, writes the rows as their events give them.
 pub fn mend(table: Oid, mut keys: BTreeSet<String>, theirs: bool) -> Result<()> {
+    // This keeps the partitions as they are.
+    catalog::lock(table, pg_sys::ShareUpdateExclusiveLock)?;
     // A row that is missing cannot be locked. Readers go on, and arriving rows are late.
-    lock::briefly(&[(table, pg_sys::ExclusiveLock)], || Ok(()))?;
+    lock::briefly(&lock::tree(table, pg_sys::ExclusiveLock)?, || Ok(()))?;
     table::find(table)?.filter(|_| !theirs).map_or(Ok(()), |tracked| blank::before_write(&tracked))?;
     let Some(tracked) = table::find(table)? else { return Ok(()) };
     with_histories(&tracked, Visibility::Latest, |histories| histories.refuse_incomplete())?;
@@ -46,6 +49,9 @@ pub fn mend(table: Oid, mut keys: BTreeSet<String>, theirs: bool) -> Result<()> 
 
 /// Returns the event after which the history of a key ends with its row, unless it does already.
 fn event_for(histories: &Histories, lookup: &mut Lookup, key: &str) -> Result<Option<RowEvent>> {
+    if is_hidden(histories.tracked, key)? {
+        return Ok(None);
+    }
     let (row, content) = (lookup.find(key)?, &mut lookup.content);
     // SAFETY: a row of the table.
     let (kind, data) = unsafe {

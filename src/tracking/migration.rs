@@ -17,14 +17,13 @@ use gundb_core::tracked::UPDATED;
 use pgrx::pg_sys;
 
 /// Tells other sites of a table's changed columns, and fills new ones with what other sites have given them.
-/// `places_before` is the number of positions that the table had, with those of generated and dropped columns.
-pub fn share_columns(before: &Tracked, now: &Tracked, origin: SiteId, places_before: usize) -> Result<()> {
+pub fn share_columns(before: &Tracked, now: &Tracked, origin: SiteId) -> Result<()> {
     let is_new = |column: &&Column| !before.properties.contains_key(&column.place);
     let (mut own, mut varying) = (Proposals::new(), Vec::new());
     for column in now.all_columns().filter(is_new) {
         let added = defaults::added_value(now.table, column)?;
         // A column that was generated until now has values too.
-        if added.is_none() && (column.place < places_before || defaults::has_default(now.table, column)?) {
+        if added.is_none() && (column.place < before.width || defaults::has_default(now.table, column)?) {
             varying.push(column.property.clone());
         }
         own.insert(

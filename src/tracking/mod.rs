@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `table`, `column`, `key`, `constraints` | a tracked table as a backend knows it |
 //! | `declarations` | statements of all sites about it |
-//! | `capture` | the trigger that notes changed rows; writing of their events |
+//! | `capture`, `row_change` | the trigger, and the writing of events; the checks and the note for one changed row |
 //! | `commit`, `commit_trigger` | the two moments before commit at which that happens |
 //! | `unfinished` | tables that a running statement is still changing |
 //! | `changes` | changed rows, turned into events |
@@ -30,6 +30,7 @@
 //! | `key_guard`, `setval` | guards of the key, and of the blocks of sequences |
 //! | `clashes`, `closed`, `sums` | open clashes; conflicts in closed history; sums under a CHECK |
 //! | `ddl`, `statement`, `migration` | migrations of the schema: what they may do, and the values that they give |
+//! | `partitions` | partitions that come and go; hidden ranges |
 //! | `once` | migrations of data |
 //! | `undo`, `forget` | reverts, applied to the table; orders to forget a row |
 //! | `untracked` | tables that are no longer tracked, and may have forgotten rows |
@@ -74,11 +75,13 @@ mod migration;
 mod once;
 pub mod options;
 pub mod overlaps;
+pub mod partitions;
 pub mod past;
 pub mod pinned;
 mod reach;
 mod recent;
 pub mod refusal;
+mod row_change;
 mod rows;
 pub mod schema;
 mod setval;

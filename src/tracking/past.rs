@@ -20,7 +20,8 @@ use std::rc::Rc;
 pub fn tracked_or_view(relation: Oid) -> Result<Option<Rc<Tracked>>> {
     let tracked = table::find(relation)?;
     // SAFETY: a catalog cache lookup.
-    let is_plain = tracked.is_none() && unsafe { pg_sys::get_rel_relkind(relation) } as u8 == pg_sys::RELKIND_RELATION;
+    let kind = unsafe { pg_sys::get_rel_relkind(relation) } as u8;
+    let is_plain = tracked.is_none() && [pg_sys::RELKIND_RELATION, pg_sys::RELKIND_PARTITIONED_TABLE].contains(&kind);
     if is_plain && catalog::view_of_table(relation)?.is_none() && !catalog::is_stream_table(relation)? {
         return Err(table::not_tracked(relation)?.into());
     }

@@ -4,6 +4,7 @@
 
 use crate::catalog::{self, AmbiguousColumn, Trackable};
 use crate::error::{Error, Result, state};
+use crate::pg::partition::{self, Partition};
 use crate::settings;
 use crate::tracking::column::Column;
 use crate::tracking::constraints::{Constraint, Kind};
@@ -33,7 +34,8 @@ pub fn objection(table: Oid, facts: &Trackable, label: &str) -> Result<Option<(S
     let unless = |why: &str, hint: String| Ok(Some((why.to_owned(), Some(hint))));
     match facts.kind.as_str() {
         "r" => {}
-        "p" => return unless("it is partitioned", USE_STREAM.to_owned()),
+        "p" if catalog::tracks_partitions()? => {}
+        "p" => return unless("it is partitioned", "ALTER EXTENSION gundb UPDATE;".to_owned()),
         "v" => return because("it is a view"),
         "m" => return because("it is a materialized view"),
         "f" => return because("it is a foreign table"),
@@ -49,9 +51,14 @@ pub fn objection(table: Oid, facts: &Trackable, label: &str) -> Result<Option<(S
         return because("it is a view of gundb, which has a history already");
     }
     if facts.is_partition {
-        return unless("it is a partition", USE_STREAM.to_owned());
+        let root = catalog::quoted_table(partition::root(table)?)?;
+        return unless("it is a partition", format!("Track the whole table, {root}."));
     }
-    if facts.inherits {
+    let is_partitioned = facts.kind == "p";
+    if is_partitioned && let Some(why) = objection_to_partitions(table)? {
+        return unless(&why, "Change that, or detach the partition.".to_owned());
+    }
+    if facts.inherits && !is_partitioned {
         return unless("it is part of an inheritance tree", USE_STREAM.to_owned());
     }
     match facts.persistence.as_str() {
@@ -62,7 +69,7 @@ pub fn objection(table: Oid, facts: &Trackable, label: &str) -> Result<Option<(S
         }
         _ => {}
     }
-    if facts.access_method != "heap" {
+    if facts.access_method != "heap" && !is_partitioned {
         let why = format!("it uses access method \"{}\"", facts.access_method);
         return unless(&why, format!("ALTER TABLE {label} SET ACCESS METHOD heap;"));
     }
@@ -71,6 +78,30 @@ pub fn objection(table: Oid, facts: &Trackable, label: &str) -> Result<Option<(S
         return unless(why, format!("ALTER TABLE {label} NO FORCE ROW LEVEL SECURITY;"));
     }
     Ok(objection_to_key(facts, label).map(|(why, hint)| (why, Some(hint))))
+}
+
+/// Returns the reason why a partition in a table's tree keeps the root from being tracked.
+pub fn objection_to_partitions(table: Oid) -> Result<Option<String>> {
+    Ok(catalog::unfit_partition(table)?.map(|(label, why)| format!("its partition {label} {why}")))
+}
+
+/// Returns the error for a statement after which a table could not be tracked.
+pub fn made_unfit(table: Oid, why: &str) -> Result<Error> {
+    let label = catalog::quoted_table(table)?;
+    Ok(Error::new(state::IMMUTABLE, format!("the statement would make table {label} unfit for tracking: {why}"))
+        .hint(format!("Stop tracking it first: SELECT gundb.untrack_table({});", catalog::quote_literal(&label))))
+}
+
+/// Raises an error for a write to a partition whose DETACH CONCURRENTLY has begun. Its rows no longer follow events.
+pub fn refuse_detaching(table: Oid, partition: &Partition) -> Result<()> {
+    // Statements from before the DETACH still use the partition.
+    if !partition.is_detaching || partition::tree(partition.root)?.contains(&table) {
+        return Ok(());
+    }
+    let label = catalog::quoted_table(table)?;
+    Err(Error::new(state::WRONG_STATE, format!("cannot change partition {label} while it is being detached"))
+        .hint("If DETACH was interrupted, complete it by ALTER TABLE ... DETACH PARTITION ... FINALIZE.")
+        .into())
 }
 
 /// Returns the reason why a table has no key that events can name its rows by, and what to do about it.
@@ -173,7 +204,12 @@ pub fn refuse_exclusion(tracked: &Tracked, column: &Column) -> Result<()> {
 ///
 /// # Safety
 /// The data of a row trigger of a tracked table.
-pub unsafe fn refuse_unfit_row(tracked: &Tracked, trigger: &pg_sys::TriggerData, event: u32) -> Result<()> {
+pub unsafe fn refuse_unfit_row(
+    tracked: &Tracked,
+    partition: Option<&Partition>,
+    trigger: &pg_sys::TriggerData,
+    event: u32,
+) -> Result<()> {
     unsafe extern "C-unwind" {
         fn toast_raw_datum_size(value: pg_sys::Datum) -> usize;
     }
@@ -194,7 +230,8 @@ pub unsafe fn refuse_unfit_row(tracked: &Tracked, trigger: &pg_sys::TriggerData,
         if !may_be_large && !tracked.columns.iter().any(may_be_nan) {
             return Ok(());
         }
-        let (old, new) = (old.map(|slot| Row::of_slot(slot)), Row::of_slot(new));
+        let row = |slot| Row::of_slot(slot).in_root(partition);
+        let (old, new) = (old.map(row), row(new));
         let (before, mut content, mut bytes) =
             (old.as_ref().map_or(Before::Nothing, Before::Row), Content::of(tracked), 0);
         for (number, column) in tracked.columns.iter().enumerate().filter(|(_, column)| column.length == -1) {

@@ -5,32 +5,33 @@
 use crate::catalog::RowEvent;
 use crate::error::{Result, internal};
 use crate::pg::boundary::check_interrupts;
+use crate::pg::partition::{self, Partition};
 use crate::pg::rewrite;
 use crate::pg::spi;
 use crate::settings;
+use crate::state::partitions::Tid;
 use crate::tracking::begin::Snapshot;
 use crate::tracking::content::{Content, Row};
 use crate::tracking::events::Appender;
 use crate::tracking::options::home;
 use crate::tracking::table::Tracked;
+use crate::tracking::versions::tid_of;
 use gundb_core::tracked::DELETED;
 use pgrx::PgMemoryContexts;
-use pgrx::pg_sys;
+use pgrx::pg_sys::{self, Oid};
+use std::ops::ControlFlow;
 
-/// Appends an event for each row that TRUNCATE is about to delete.
-///
-/// # Safety
-/// `relation` is the tracked table, open.
-pub unsafe fn delete_all(relation: pg_sys::Relation, tracked: &Tracked) -> Result<()> {
+/// Appends an event for each row that TRUNCATE is about to delete from a table or partition.
+pub fn delete_all(leaf: Oid, tracked: &Tracked) -> Result<()> {
     spi::as_table_owner(tracked.table, || {
         let (mut content, mut appender) = (Content::of(tracked), Appender::open(tracked)?);
         settings::with_context(|context| appender.set_context(context))?;
         let snapshot = Snapshot::latest()?;
-        // SAFETY: the caller's promise.
+        // SAFETY: the snapshot is registered, and these are rows of the table.
         unsafe {
-            each(relation, snapshot.get(), |row| {
+            each_in(tracked.table, leaf, snapshot.get(), |row, _| {
                 home::refuse_stranger(tracked, Some(row), None)?;
-                appender.push(RowEvent::new(DELETED, content.key(row)?, "{}".to_owned()))
+                appender.push(RowEvent::new(DELETED, content.key(row)?, "{}".to_owned())).map(ControlFlow::Continue)
             })?;
         }
         appender.flush()
@@ -46,10 +47,42 @@ pub unsafe fn each(
     snapshot: pg_sys::Snapshot,
     mut found: impl FnMut(&Row) -> Result<()>,
 ) -> Result<()> {
+    // SAFETY: the caller's promise.
+    unsafe {
+        let table = (*relation).rd_id;
+        let mut found = |row: &Row, _| found(row).map(ControlFlow::Continue);
+        partition::leaves(table)?.into_iter().try_for_each(|leaf| each_in(table, leaf, snapshot, &mut found))
+    }
+}
+
+/// Returns whether any of these tables, which have no partitions, has a row by now.
+pub fn exist_in(leaves: &[Oid]) -> Result<bool> {
+    let snapshot = Snapshot::latest()?;
+    let mut exists = false;
+    let mut found = |_: &Row, _| {
+        exists = true;
+        Ok(ControlFlow::Break(()))
+    };
+    // SAFETY: the snapshot is registered.
+    leaves.iter().try_for_each(|leaf| unsafe { each_in(*leaf, *leaf, snapshot.get(), &mut found) })?;
+    Ok(exists)
+}
+
+/// Like [`each`] for one of the leaves of a table, with the positions of the rows.
+///
+/// # Safety
+/// The snapshot is active or registered.
+pub unsafe fn each_in(
+    table: Oid,
+    leaf: Oid,
+    snapshot: pg_sys::Snapshot,
+    mut found: impl FnMut(&Row, Tid) -> Result<ControlFlow<()>>,
+) -> Result<()> {
+    let partition = Partition::within(table, leaf)?;
     let mut memory = PgMemoryContexts::new("gundb rows of a table");
     // SAFETY: opened and closed here; a row's values live until the next one is read.
-    unsafe {
-        rewrite::check((*relation).rd_id, snapshot)?;
+    with_relation(leaf, |relation| unsafe {
+        rewrite::check(leaf, snapshot)?;
         let methods = &*(*relation).rd_tableam;
         let (Some(begin), Some(next), Some(end)) = (methods.scan_begin, methods.scan_getnextslot, methods.scan_end)
         else {
@@ -62,18 +95,21 @@ pub unsafe fn each(
         let (none, no_parallel) = (core::ptr::null_mut(), core::ptr::null_mut());
         let scan = begin(relation, snapshot, 0, none, no_parallel, options);
         while next(scan, pg_sys::ScanDirection::ForwardScanDirection, slot) {
-            memory.switch_to(|_| found(&Row::of_slot(slot)))?;
+            let row = Row::of_slot(slot).in_root(partition.as_deref());
+            if memory.switch_to(|_| found(&row, tid_of(&(*slot).tts_tid)))?.is_break() {
+                break;
+            }
             memory.reset();
             check_interrupts()?;
         }
         end(scan);
         pg_sys::ExecDropSingleTupleTableSlot(slot);
         Ok(())
-    }
+    })
 }
 
 /// Runs `f` with a table open for reading. The lock stays.
-pub fn with_relation<T>(table: pg_sys::Oid, f: impl FnOnce(pg_sys::Relation) -> Result<T>) -> Result<T> {
+pub fn with_relation<T>(table: Oid, f: impl FnOnce(pg_sys::Relation) -> Result<T>) -> Result<T> {
     // SAFETY: after an error, the rollback closes the relation.
     unsafe {
         let relation = pg_sys::relation_open(table, pg_sys::AccessShareLock as i32);

@@ -5,6 +5,7 @@
 use crate::error::Result;
 use crate::pg::boundary::try_pg;
 use crate::pg::executor::elements;
+use crate::pg::partition;
 use pgrx::pg_sys::{self, NodeTag, Oid};
 use std::ffi::CStr;
 
@@ -19,6 +20,9 @@ pub struct Statement {
     pub computed: Vec<String>,
     /// True if it may write rows again without firing triggers.
     pub rewrites: bool,
+    /// True if it may do so to a partition alone, whose columns cannot be changed by themselves.
+    pub rewrites_partition: bool,
+    pub partition: Option<PartitionChange>,
     /// True if it may drop columns of tables that it does not name.
     pub cascades: bool,
     pub drops_tables: bool,
@@ -38,6 +42,30 @@ pub struct Statement {
     /// The table and the name of the policy that it creates.
     pub policy: Option<(Oid, String)>,
 }
+
+#[derive(Clone, Copy)]
+pub enum PartitionChange {
+    /// ATTACH PARTITION, or CREATE TABLE ... PARTITION OF.
+    Add {
+        parent: Oid,
+    },
+    Detach {
+        parent: Oid,
+        table: Oid,
+        is_concurrent: bool,
+    },
+}
+
+const TABLE_OR_INDEX: [pg_sys::ObjectType::Type; 2] =
+    [pg_sys::ObjectType::OBJECT_TABLE, pg_sys::ObjectType::OBJECT_INDEX];
+
+const REWRITES_PARTITION: &[pg_sys::AlterTableType::Type] = &[
+    pg_sys::AlterTableType::AT_SetLogged,
+    pg_sys::AlterTableType::AT_SetUnLogged,
+    pg_sys::AlterTableType::AT_SetAccessMethod,
+    #[cfg(any(feature = "pg17", feature = "pg18"))]
+    pg_sys::AlterTableType::AT_SetExpression,
+];
 
 const CHANGES_SEQUENCES: [pg_sys::AlterTableType::Type; 5] = [
     pg_sys::AlterTableType::AT_AddColumn,
@@ -60,15 +88,18 @@ pub unsafe fn read(node: *const pg_sys::Node) -> Result<Option<Statement>> {
             T_AlterTableStmt => {
                 let node = &*node.cast::<pg_sys::AlterTableStmt>();
                 (it.altered, it.rewrites) = (relation(node.relation)?, true);
-                it.tables = (node.objtype == pg_sys::ObjectType::OBJECT_TABLE).then(|| Vec::from_iter(it.altered));
+                it.tables = TABLE_OR_INDEX.contains(&node.objtype).then(|| Vec::from_iter(it.altered));
                 for command in elements(node.cmds).map(|command| &*command.cast::<pg_sys::AlterTableCmd>()) {
                     it.changes_owner |= command.subtype == pg_sys::AlterTableType::AT_ChangeOwner;
                     it.changes_sequences |= CHANGES_SEQUENCES.contains(&command.subtype);
                     if command.subtype == pg_sys::AlterTableType::AT_AddInherit {
                         it.relatives.extend(relation(command.def.cast())?);
                     }
-                    if command.subtype == pg_sys::AlterTableType::AT_AttachPartition {
-                        it.relatives.extend(relation((*command.def.cast::<pg_sys::PartitionCmd>()).name)?);
+                    it.rewrites_partition |= REWRITES_PARTITION.contains(&command.subtype);
+                    if let Some(parent) = it.altered.filter(|parent| partition::is_partitioned(*parent))
+                        && let Some(statement) = of_partition(parent, command)?
+                    {
+                        return Ok(Some(statement));
                     }
                     if command.subtype == pg_sys::AlterTableType::AT_AlterColumnType {
                         let name = CStr::from_ptr(command.name);
@@ -84,6 +115,9 @@ pub unsafe fn read(node: *const pg_sys::Node) -> Result<Option<Statement>> {
                 it.relatives = parents.filter_map(|name| relation(name.cast()).transpose()).collect::<Result<_>>()?;
                 if it.relatives.is_empty() {
                     return Ok(None);
+                }
+                if !(*node.cast::<pg_sys::CreateStmt>()).partbound.is_null() {
+                    it.partition = it.relatives.pop().map(|parent| PartitionChange::Add { parent });
                 }
                 it.tables = Some(Vec::new());
             }
@@ -110,8 +144,15 @@ pub unsafe fn read(node: *const pg_sys::Node) -> Result<Option<Statement>> {
             T_CreateSeqStmt if (*(*node.cast::<pg_sys::CreateSeqStmt>()).sequence).relpersistence as u8 != b't' => {
                 (it.tables, it.sequence) = (Some(Vec::new()), Some(Oid::INVALID));
             }
-            T_RenameStmt => it.altered = relation((*node.cast::<pg_sys::RenameStmt>()).relation)?,
-            T_AlterObjectSchemaStmt => it.altered = relation((*node.cast::<pg_sys::AlterObjectSchemaStmt>()).relation)?,
+            T_RenameStmt => {
+                let node = &*node.cast::<pg_sys::RenameStmt>();
+                it.altered = relation(node.relation)?;
+                it.tables = TABLE_OR_INDEX.contains(&node.renameType).then(|| Vec::from_iter(it.altered));
+            }
+            T_AlterObjectSchemaStmt => {
+                it.altered = relation((*node.cast::<pg_sys::AlterObjectSchemaStmt>()).relation)?;
+                it.tables = it.altered.map(|table| vec![table]);
+            }
             T_ClusterStmt => it.rewrites = true,
             T_DropStmt => {
                 let node = &*node.cast::<pg_sys::DropStmt>();
@@ -127,6 +168,27 @@ pub unsafe fn read(node: *const pg_sys::Node) -> Result<Option<Statement>> {
             T_AlterTypeStmt | T_AlterEnumStmt | T_AlterOwnerStmt | T_ReassignOwnedStmt => {}
             _ => return Ok(None),
         }
+    }
+    Ok(Some(it))
+}
+
+/// Reads ATTACH or DETACH PARTITION, which is the only command of its statement.
+unsafe fn of_partition(parent: Oid, command: &pg_sys::AlterTableCmd) -> Result<Option<Statement>> {
+    use pg_sys::AlterTableType::{AT_AttachPartition, AT_DetachPartition, AT_DetachPartitionFinalize};
+    if ![AT_AttachPartition, AT_DetachPartition, AT_DetachPartitionFinalize].contains(&command.subtype) {
+        return Ok(None);
+    }
+    // SAFETY: these commands have such a node.
+    let node = unsafe { &*command.def.cast::<pg_sys::PartitionCmd>() };
+    // SAFETY: a node of the parser's making.
+    let table = unsafe { relation(node.name)? };
+    let mut it = Statement { tables: Some(Vec::new()), ..Statement::default() };
+    if command.subtype == AT_AttachPartition {
+        it.relatives.extend(table);
+        it.partition = Some(PartitionChange::Add { parent });
+    } else {
+        let is_concurrent = node.concurrent || command.subtype == AT_DetachPartitionFinalize;
+        it.partition = table.map(|table| PartitionChange::Detach { parent, table, is_concurrent });
     }
     Ok(Some(it))
 }

@@ -11,6 +11,7 @@ use crate::tracking::column::Column;
 use crate::tracking::content::{Before, Content, Row};
 use crate::tracking::events::Appender;
 use crate::tracking::histories::{Histories, History, with_histories};
+use crate::tracking::partitions::placement::is_hidden;
 use crate::tracking::rows::{each, with_relation};
 use crate::tracking::table::Tracked;
 use crate::tracking::told::{ANYTHING_ELSE, ExpectedRow, told};
@@ -19,7 +20,7 @@ use pgrx::pg_sys;
 use std::collections::HashSet;
 
 /// Passes each key of the table or of its stream to `found`, with the row that the snapshot shows and with its history.
-/// Keys that are late by the active snapshot are left out.
+/// Keys that are late by the active snapshot, or hidden, are left out.
 pub fn each_key(
     histories: &Histories,
     snapshot: pg_sys::Snapshot,
@@ -36,7 +37,11 @@ pub fn each_key(
         })
     })?;
     histories.each(None, |key, changes| {
-        if met.contains(key) { Ok(()) } else { found(&mut content, key, None, &histories.history(changes)) }
+        if met.contains(key) || is_hidden(histories.tracked, key)? {
+            Ok(())
+        } else {
+            found(&mut content, key, None, &histories.history(changes))
+        }
     })
 }
 

@@ -7,9 +7,11 @@
 //!
 //! Unsafe: relation and index descriptors.
 
-use crate::catalog::{self, Basis, Sequence};
+use crate::catalog::{self, Basis, PartitionRange, Sequence};
 use crate::error::{Error, Result, internal, state};
-use crate::pg::relation::{attribute, triggers};
+use crate::pg::condition::Condition;
+use crate::pg::partition::{self, Partition};
+use crate::pg::relation::{attribute, triggers, with_table};
 use crate::state::stream;
 use crate::tracking::column::Column;
 use crate::tracking::constraints::{self, Constraint, Kind, UniqueIndex};
@@ -28,6 +30,9 @@ use std::time::Instant;
 
 pub struct Tracked {
     pub table: Oid,
+    pub is_partitioned: bool,
+    /// Number of its positions, with those of generated and dropped columns.
+    pub width: usize,
     /// Name of the stream with the table's events.
     pub stream: String,
     /// The columns that events have, in the order of jsonb's keys.
@@ -54,6 +59,13 @@ pub struct Tracked {
     /// The interleaved sequences with the numbers of their columns, read when first needed.
     pub interleaved: OnceCell<Vec<(usize, Sequence)>>,
     pub at_home: RefCell<AtHome>,
+    /// The [hidden ranges](crate::tracking::partitions::hidden), read when first needed.
+    pub hidden: OnceCell<Vec<HiddenRange>>,
+}
+
+pub struct HiddenRange {
+    pub range: PartitionRange,
+    pub condition: Condition,
 }
 
 /// The rows of which earlier writes have found that their home is here.
@@ -98,6 +110,10 @@ impl Tracked {
     pub fn references(&self) -> constraints::Places {
         let declared = self.options().references.iter().flatten().filter_map(|(property, _)| self.column(property));
         declared.map(|column| column.place).chain(constraints::references(&self.constraints)).collect()
+    }
+
+    pub fn key_names(&self) -> Vec<String> {
+        self.key.iter().map(|number| self.columns[*number].name.clone()).collect()
     }
 
     /// Returns the columns that events have, other than those of the key.
@@ -203,6 +219,7 @@ pub fn register() {
 /// Invalidates the cache. PostgreSQL may call this at almost any time, so no borrow may be held across a call into it.
 unsafe extern "C-unwind" fn relation_changed(_arg: pg_sys::Datum, relation: Oid) {
     CHANGES.set(CHANGES.get() + 1);
+    partition::table_changed();
     KNOWN.with_borrow_mut(|known| {
         if relation == Oid::INVALID {
             known.clear();
@@ -270,6 +287,22 @@ pub unsafe fn of_relation(relation: pg_sys::Relation) -> Result<Rc<Tracked>> {
     Ok(tracked)
 }
 
+/// Returns the tracked table of a row trigger, and the partition in which it has fired.
+///
+/// # Safety
+/// The data of one of gundb's row triggers.
+pub unsafe fn of_trigger(trigger: &pg_sys::TriggerData) -> Result<(Rc<Tracked>, Option<Rc<Partition>>)> {
+    // SAFETY: the caller's promise.
+    unsafe {
+        if !(*trigger.tg_trigger).tgisclone {
+            return Ok((of_relation(trigger.tg_relation)?, None));
+        }
+        let partition = Partition::of((*trigger.tg_relation).rd_id)?;
+        let known = KNOWN.with_borrow(|known| known.get(&partition.root.to_u32()).cloned());
+        Ok((known.map_or_else(|| with_table(partition.root, |root| of_relation(root)), Ok)?, Some(partition)))
+    }
+}
+
 /// Returns the arguments of the trigger that tracks a table, or None if the table is not tracked.
 ///
 /// # Safety
@@ -277,7 +310,9 @@ pub unsafe fn of_relation(relation: pg_sys::Relation) -> Result<Rc<Tracked>> {
 unsafe fn arguments(relation: pg_sys::Relation) -> Result<Option<Vec<String>>> {
     let function = catalog::extension()?.track_function;
     unsafe {
-        let trigger = triggers(relation).iter().find(|trigger| trigger.tgfoid == function && trigger.tgnargs > 0);
+        let trigger = triggers(relation)
+            .iter()
+            .find(|trigger| trigger.tgfoid == function && trigger.tgnargs > 0 && !trigger.tgisclone);
         Ok(trigger.map(|trigger| {
             let argument = |i: i16| CStr::from_ptr(*trigger.tgargs.add(i as usize)).to_string_lossy().into_owned();
             (0..trigger.tgnargs).map(argument).collect()
@@ -380,6 +415,9 @@ pub unsafe fn describe(
         || columns.iter().any(|column| column.is_sum || column.is_series);
     let mut tracked = Tracked {
         table,
+        is_partitioned: partition::is_partitioned(table),
+        // SAFETY: the table is open.
+        width: unsafe { (*(*relation).rd_att).natts } as usize,
         stream,
         columns,
         excluded,
@@ -395,6 +433,7 @@ pub unsafe fn describe(
         is_watched,
         interleaved: OnceCell::new(),
         at_home: RefCell::new(AtHome::None),
+        hidden: OnceCell::new(),
     };
     mark_stale(&mut tracked).map(|()| tracked)
 }
@@ -433,6 +472,11 @@ pub unsafe fn column_names(relation: pg_sys::Relation) -> BTreeMap<usize, String
 /// The error for a table that is not tracked.
 pub fn not_tracked(table: Oid) -> Result<Error> {
     let label = catalog::quoted_table(table)?;
+    let root = partition::root(table)?;
+    if root != table {
+        let hint = format!("Name the whole table, {}.", catalog::quoted_table(root)?);
+        return Ok(Error::new(state::WRONG_OBJECT, format!("table {label} is a partition")).hint(hint));
+    }
     let track = format!("To track it: SELECT gundb.track_table({});", catalog::quote_literal(&label));
     Ok(Error::new(state::WRONG_OBJECT, format!("table {label} is not tracked")).hint(track))
 }

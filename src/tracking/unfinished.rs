@@ -5,25 +5,26 @@
 
 use crate::catalog;
 use crate::error::{Error, Result, state};
-use crate::pg::executor;
+use crate::pg::{executor, partition};
 use crate::state::transaction;
 use pgrx::pg_sys::{self, Oid};
 
 /// Returns true if a table may have changed rows that are not noted yet.
-pub fn is_unfinished(table: Oid) -> bool {
+pub fn is_unfinished(table: Oid) -> Result<bool> {
     // SAFETY: reads the transaction's queue of triggers.
-    executor::is_within_write() && (executor::is_changing(table) || unsafe { pg_sys::AfterTriggerPendingOnRel(table) })
+    let is_changing = |table| executor::is_changing(table) || unsafe { pg_sys::AfterTriggerPendingOnRel(table) };
+    Ok(executor::is_within_write() && partition::tree(table)?.into_iter().any(is_changing))
 }
 
 /// Returns all such tables.
 pub fn unfinished_tables() -> Result<Vec<Oid>> {
     let tables = if executor::is_within_write() { catalog::tracked_tables()? } else { Vec::new() };
-    Ok(tables.into_iter().map(|(table, _)| table).filter(|table| is_unfinished(*table)).collect())
+    tables.into_iter().filter_map(|(table, _)| is_unfinished(table).map(|is| is.then_some(table)).transpose()).collect()
 }
 
 /// Raises an error if a statement is still changing the table.
 pub fn refuse_unfinished(table: Oid) -> Result<()> {
-    if !is_unfinished(table) {
+    if !is_unfinished(table)? {
         return Ok(());
     }
     let label = catalog::quoted_table(table)?;
@@ -35,8 +36,13 @@ pub fn refuse_unfinished(table: Oid) -> Result<()> {
 /// Records that whatever the transaction's finished statements have written is in events.
 pub fn are_written() -> Result<()> {
     let unfinished = unfinished_tables()?;
-    // SAFETY: reads a counter; commands that follow get a greater number, since this one counts as used.
-    let command = unsafe { pg_sys::GetCurrentCommandId(true) };
-    transaction::with(|t| t.changes.are_written_before(command + 1, &unfinished));
+    let command = next_command();
+    transaction::with(|t| t.changes.are_written_before(command, &unfinished));
     Ok(())
+}
+
+/// Returns the least number that a later command of this transaction can have.
+pub fn next_command() -> pg_sys::CommandId {
+    // SAFETY: reads a counter; commands that follow get a greater number, since this one counts as used.
+    unsafe { pg_sys::GetCurrentCommandId(true) + 1 }
 }

@@ -12,10 +12,9 @@ use crate::pg::spi;
 use crate::state::stream;
 use crate::tracking::declarations::{Declarations, own_sites, stream_for};
 use crate::tracking::forget::readable_key;
-use crate::tracking::histories::with_histories;
+use crate::tracking::histories::{Histories, with_histories};
 use crate::tracking::pinned::Settings;
 use crate::tracking::table::{self, Tracked};
-use gundb_core::StreamId;
 use pgrx::pg_sys::Oid;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -70,30 +69,32 @@ pub fn with_history(table: Oid) -> Result<Option<Rc<Tracked>>> {
     table::find(table)?.map_or_else(|| describe(table), |tracked| Ok(Some(tracked)))
 }
 
+/// Returns the keys that orders have forgotten, and that have no events since.
+pub fn forgotten_keys(histories: &Histories) -> Result<BTreeSet<String>> {
+    let records = spi::with_latest_snapshot(|| catalog::order_records(None))?;
+    let mut gone = BTreeSet::new();
+    for key in records.into_iter().filter(|one| one.dot.stream == histories.stream.id).filter_map(|one| one.key) {
+        gone.extend(histories.first_marks(&key, 1)?.is_empty().then_some(key));
+    }
+    Ok(gone)
+}
+
 /// Refuses to track a table again while it has a row that an order has forgotten meanwhile. The row would come back at
 /// all sites.
 pub fn refuse_forgotten_rows(tracked: &Tracked) -> Result<()> {
-    let (stream, _settings) = (StreamId::of_name(&tracked.stream), Settings::pin());
-    let records = spi::with_latest_snapshot(|| catalog::order_records(None))?;
-    let keys: BTreeSet<_> =
-        records.into_iter().filter(|one| one.dot.stream == stream).filter_map(|one| one.key).collect();
-    if keys.is_empty() {
+    let _settings = Settings::pin();
+    let (mut gone, mut values) = (Vec::new(), Vec::new());
+    for key in with_histories(tracked, Visibility::Latest, forgotten_keys)? {
+        if let Some(of_key) = readable_key(tracked, &key)? {
+            gone.push(key);
+            values.push(of_key);
+        }
+    }
+    if gone.is_empty() {
         return Ok(());
     }
-    let (mut gone, mut values) = (Vec::new(), Vec::new());
-    with_histories(tracked, Visibility::Latest, |histories| {
-        for key in &keys {
-            if histories.first_marks(key, 1)?.is_empty()
-                && let Some(of_key) = readable_key(tracked, key)?
-            {
-                gone.push(key);
-                values.push(of_key);
-            }
-        }
-        Ok(())
-    })?;
     let search = || spi::with_latest_snapshot(|| catalog::key_as_foreign_key(tracked.table)?.referred(&values));
-    let Some(key) = spi::as_table_owner(tracked.table, search)?.first().map(|index| gone[*index]) else {
+    let Some(key) = spi::as_table_owner(tracked.table, search)?.first().map(|index| &gone[*index]) else {
         return Ok(());
     };
     let label = catalog::quoted_table(tracked.table)?;

@@ -14,6 +14,7 @@ use crate::catalog;
 use crate::error::{Failure, Result, state};
 use crate::pg::attempt::short_lock_timeout;
 use crate::pg::boundary::try_pg;
+use crate::pg::partition;
 use crate::pg::subtransaction::attempt;
 use pgrx::pg_sys::{self, Oid};
 
@@ -22,9 +23,14 @@ pub fn appenders(stream: Oid) -> (Oid, u32) {
     (stream, pg_sys::ShareRowExclusiveLock)
 }
 
-/// The lock on a table that keeps others from writing, but not from reading.
-pub fn writers(table: Oid) -> (Oid, u32) {
-    (table, pg_sys::ShareRowExclusiveLock)
+/// The locks on a table that keep others from writing, but not from reading.
+pub fn writers(table: Oid) -> Result<Vec<(Oid, u32)>> {
+    tree(table, pg_sys::ShareRowExclusiveLock)
+}
+
+/// The locks on a table and on its partitions, which can be written without it.
+pub fn tree(table: Oid, mode: u32) -> Result<Vec<(Oid, u32)>> {
+    Ok(partition::tree(table)?.into_iter().map(|one| (one, mode)).collect())
 }
 
 /// The lock on a view's table that keeps others from reading.

@@ -7,7 +7,7 @@ CREATE TABLE book (id integer PRIMARY KEY REFERENCES product);
 CREATE UNLOGGED TABLE link (a integer, b integer);
 CREATE TABLE log (at timestamptz, who text, what text, why text);
 CREATE TABLE reading (at date PRIMARY KEY) PARTITION BY RANGE (at);
-CREATE TABLE reading_all PARTITION OF reading DEFAULT;
+CREATE UNLOGGED TABLE reading_all PARTITION OF reading DEFAULT;
 CREATE TABLE schema_migrations (version text PRIMARY KEY);
 CREATE TABLE sessions (id serial PRIMARY KEY, session_id text, data text);
 CREATE TABLE session (id serial PRIMARY KEY, speaker text);

@@ -15,7 +15,8 @@ use crate::tracking::merge::job::Job;
 use crate::tracking::merge::made_up;
 use crate::tracking::merge::queue::{self, Blocker, Obstacle, Queue};
 use crate::tracking::merge::row::{self, Lack, Outcome};
-use crate::tracking::merge::writer::{Found, Triggers, Writer, with_writer};
+use crate::tracking::merge::target::Triggers;
+use crate::tracking::merge::writer::{Found, Writer, with_writer};
 use crate::tracking::sums;
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::unfinished::{are_written, is_unfinished};
@@ -35,12 +36,12 @@ pub fn try_lock(table: Oid) -> Result<bool> {
     // SAFETY: conditional, so it never waits.
     let is_free = unsafe { pg_sys::ConditionalLockRelationOid(table, pg_sys::RowExclusiveLock as i32) };
     let waited = || attempt(LockTimeout::Short, || advisory::lock_rows(table, pg_sys::ExclusiveLock));
-    Ok(is_free && !is_unfinished(table) && (advisory::try_lock_rows(table) || waited()?.is_ok()))
+    Ok(is_free && !is_unfinished(table)? && (advisory::try_lock_rows(table) || waited()?.is_ok()))
 }
 
 /// Like [`try_lock`], but waits in the queue.
 pub fn lock(queue: &Queue, table: Oid) -> Result<bool> {
-    if is_unfinished(table) {
+    if is_unfinished(table)? {
         return Ok(false);
     }
     let mut since = None;
@@ -101,6 +102,14 @@ pub fn refresh(table: Oid, keys: BTreeSet<String>, cause: Option<&Event>) -> Res
         }
         batch.finish().map(drop)
     })
+}
+
+/// Writes the rows of the keys that `each` passes on. Other rows may have changes that are not events yet, so the
+/// caller must record that these need none.
+pub fn fill(histories: &Histories, each: impl FnOnce(&mut dyn FnMut(&str) -> Result<()>) -> Result<()>) -> Result<()> {
+    let mut batch = Batch::new(histories);
+    each(&mut |key| batch.add(Job::new(key.to_owned(), Lack::Anything)))?;
+    batch.write_remaining().map(drop)
 }
 
 /// Writes all rows again, or some of their columns. The caller has locked all writers out of the table.
@@ -184,7 +193,9 @@ impl<'a> Batch<'a> {
         loop {
             let outcome = writer.for_row(&work)?;
             let Some(queue) = self.queue.filter(|_| is_busy(&outcome)) else { return Ok(outcome) };
-            let blocker = Blocker::Transaction(writer.busy.map_or(pg_sys::InvalidTransactionId, |busy| busy.by));
+            let partition = writer.locked_partition();
+            let holder = Blocker::Transaction(writer.busy.map_or(pg_sys::InvalidTransactionId, |busy| busy.by));
+            let blocker = partition.map_or(holder, Blocker::OfTable);
             let obstacle = Obstacle { table: writer.tracked.table, key: Some(key.to_owned()), blocker };
             let waiter = &mut *writer;
             let lock = waiter.busy.and_then(|busy| busy.lock).map(|lock| move || waiter.wait_for(lock));
@@ -203,7 +214,12 @@ impl<'a> Batch<'a> {
     }
 
     /// Writes the remaining rows. Returns the keys of those that are late because of unique values.
-    pub fn finish(mut self) -> Result<BTreeSet<String>> {
+    pub fn finish(self) -> Result<BTreeSet<String>> {
+        let keys = self.write_remaining()?;
+        are_written().map(|()| keys)
+    }
+
+    fn write_remaining(mut self) -> Result<BTreeSet<String>> {
         self.flush()?;
         // The holders may have let go meanwhile.
         let moving = self.blocked.keys().cloned().collect();
@@ -219,7 +235,6 @@ impl<'a> Batch<'a> {
         }
         self.file()?;
         made_up::append(self.histories, &self.made_up.unwrap_or_default())?;
-        are_written()?;
         Ok(keys)
     }
 
@@ -319,6 +334,10 @@ impl<'a> Batch<'a> {
                 return self
                     .put_off(Job { late: job.late.map(|late| Lateness { lacks, ..late }), ..job }, locked("row"));
             }
+            Outcome::Unplaced => {
+                let reason = "no partition takes the row; create or attach one".to_owned();
+                return self.put_off(job, AttemptError::new(state::CHECK, reason));
+            }
             Outcome::Blocked(holders) => {
                 self.blocked.insert(job.key.clone(), (Job { lack: Lack::Anything, listed: None, ..job }, holders));
             }
@@ -388,8 +407,9 @@ impl<'a> Batch<'a> {
                 })
             };
             let written = keys.iter().map(write).collect::<Result<Vec<_>>>()?;
-            for (place, _) in &written {
+            for (key, (place, _)) in keys.iter().zip(&written) {
                 writer.for_row(|writer| {
+                    writer.key_row(key)?;
                     writer.recall(*place)?;
                     writer.stage(&writer.old.clone().ok_or_else(clash)?)?;
                     let holders = writer.holders(writer.tracked.unique_constraints())?;

@@ -89,8 +89,11 @@ impl KeyScan {
         Ok(row)
     }
 
-    pub fn end(self) {
-        self.scan.end();
+    /// # Safety
+    /// The scan is not used afterwards.
+    pub unsafe fn end(&self) {
+        // SAFETY: the caller's promise.
+        unsafe { pg_sys::index_endscan(self.scan.scan) };
     }
 }
 

@@ -15,7 +15,7 @@
 //! | `job`, `row` | the events that one row lacks; its new values |
 //! | `clash`, `numbers` | events that settle clashes; free numbers for them |
 //! | `made_up` | events for values that only this site's defaults have given |
-//! | `writer` | the table, open for writing as logical replication writes |
+//! | `writer`, `target` | the table, open for writing as logical replication writes; its partitions |
 //! | `holders` | rows that have a unique value already |
 //! | `input` | values, read from events |
 
@@ -32,10 +32,11 @@ mod numbers;
 mod queue;
 mod row;
 mod slips;
+mod target;
 mod writer;
 
 pub use arrival::{bring_in, mark_late};
-pub use batch::{refresh, rewrite, rewrite_all, rewrite_spoken};
+pub use batch::{fill, refresh, rewrite, rewrite_all, rewrite_spoken};
 pub use clash::columns as unique_columns;
 pub use input::Input;
 pub use late::{retry, retry_due};

@@ -7,6 +7,7 @@ use crate::tracking::merge::holders::Holder;
 use crate::tracking::merge::informed::Informed;
 use crate::tracking::merge::writer::{Found, Writer};
 use crate::tracking::options::interleaved;
+use crate::tracking::partitions::placement::Placement;
 use gundb_core::fold::EventPosition;
 use gundb_core::tracked::{Action, CARRIED, Change, Patch, merge_crdts, number};
 use gundb_core::{Clock, Dot, StreamId};
@@ -85,6 +86,8 @@ pub enum Outcome {
         is_made_up: bool,
     },
     Busy,
+    /// No partition takes the row.
+    Unplaced,
     /// Other rows have unique values that this one wants.
     Blocked(Vec<Holder>),
 }
@@ -98,6 +101,9 @@ pub fn write(
     values: Option<&[(String, Json)]>,
 ) -> Result<Outcome> {
     let key_row = writer.key_row(key)?;
+    if !matches!(writer.placement, Placement::In(_)) {
+        return without_partition(histories, key, writer.placement);
+    }
     let found = writer.find(&key_row)?;
     if found == Found::Busy {
         return Ok(Outcome::Busy);
@@ -153,6 +159,17 @@ pub fn write(
         }
     }
     writer.write(&row).map(|()| written)
+}
+
+/// Returns the outcome for a key whose row the table cannot show. Its conflicts are listed all the same.
+fn without_partition(histories: &Histories, key: &str, placement: Placement) -> Result<Outcome> {
+    let changes = histories.changes(key)?;
+    let is_long = changes.len() >= LONG_HISTORY;
+    let is_contested = histories.are_contested(None, changes.iter());
+    let apart = apart_in(histories, &changes);
+    let is_late = placement == Placement::Nowhere && histories.history(changes).row().is_some();
+    histories.check()?;
+    Ok(if is_late { Outcome::Unplaced } else { Outcome::Written { is_long, apart, is_contested, is_made_up: false } })
 }
 
 /// Returns the row that a key should have, made of the one that the writer has found.

@@ -6,27 +6,28 @@
 //! Unsafe: PostgreSQL's executor.
 
 use crate::apply::in_replica_mode;
-use crate::catalog;
 use crate::error::{Error, Result, internal, state};
 use crate::pg::boundary::{check_interrupts, try_pg};
 use crate::pg::relation::{attribute, find_key};
-use crate::pg::{spi, yielding};
+use crate::pg::{partition, routing, spi, yielding};
 use crate::tracking::content::{Content, Row, is_same};
 use crate::tracking::merge::holders::Busy;
-use crate::tracking::merge::holders::{self, Holder, KeyScan};
+use crate::tracking::merge::holders::{self, Holder};
 use crate::tracking::merge::input::Input;
+use crate::tracking::merge::queue;
+use crate::tracking::merge::target::{Slot, Target, Triggers};
+use crate::tracking::partitions::placement::{self, Placement};
 use crate::tracking::table::Tracked;
 use crate::tracking::told::key_texts;
 use core::ptr::null_mut;
 use pgrx::PgMemoryContexts;
 use pgrx::pg_sys::{self, Datum, EPQState, EState, ItemPointerData, Oid, ResultRelInfo};
 use std::cell::Cell;
-
-type Slot = *mut pg_sys::TupleTableSlot;
+use std::collections::BTreeMap;
+use std::rc::Rc;
 
 // Unguarded bindings, so that `try_pg` receives the complete error.
 unsafe extern "C-unwind" {
-    fn ExecOpenIndices(info: *mut ResultRelInfo, speculative: bool);
     fn ExecConstraints(info: *mut ResultRelInfo, slot: Slot, estate: *mut EState);
     fn ExecComputeStoredGenerated(
         info: *mut ResultRelInfo,
@@ -67,14 +68,6 @@ pub enum Found {
     Busy,
 }
 
-/// The user's triggers that fire.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Triggers {
-    Replica,
-    /// For writes that will be rolled back.
-    None,
-}
-
 pub struct Writer<'a> {
     pub tracked: &'a Tracked,
     pub input: Input<'a>,
@@ -83,14 +76,16 @@ pub struct Writer<'a> {
     pub old: Option<Row>,
     /// The last row that was in the way, since the last [`Writer::find`].
     pub busy: Option<Busy>,
-    relation: pg_sys::Relation,
-    by_key: KeyScan,
+    /// The place of the last [key](Writer::key_row).
+    pub placement: Placement,
+    /// The open leaf of that key. None if there is none, or if another transaction has locked it.
+    target: Option<Rc<Target>>,
+    targets: BTreeMap<u32, Rc<Target>>,
+    root: pg_sys::Relation,
+    key_index: Oid,
+    triggers: Triggers,
     estate: *mut EState,
-    info: *mut ResultRelInfo,
     epq: *mut EPQState,
-    old_slot: Slot,
-    new_slot: Slot,
-    other_slot: Slot,
     defaults: Vec<Option<*mut pg_sys::ExprState>>,
     row_memory: pg_sys::MemoryContext,
 }
@@ -109,7 +104,8 @@ pub fn with_writer<T>(tracked: &Tracked, triggers: Triggers, f: impl FnOnce(&mut
         PgMemoryContexts::new("gundb table writer").switch_to(|_| {
             let row_memory = PgMemoryContexts::new("gundb row");
             let mut writer = Writer::open(tracked, triggers, row_memory.value())?;
-            let _yielding = (!(*writer.info).ri_TrigDesc.is_null()).then(yielding::look_first);
+            let may_fire = writer.target.as_ref().is_none_or(|target| !(*target.info).ri_TrigDesc.is_null());
+            let _yielding = may_fire.then(yielding::look_first);
             let value = f(&mut writer)?;
             writer.close().map(|()| value)
         })
@@ -124,48 +120,85 @@ impl<'a> Writer<'a> {
             try_pg(|| CommandCounterIncrement())?;
             let relation = pg_sys::table_open(tracked.table, pg_sys::RowExclusiveLock as i32);
             let estate = executor_for(relation);
-            let info = pg_sys::palloc0(size_of::<ResultRelInfo>()).cast::<ResultRelInfo>();
-            pg_sys::InitResultRelInfo(info, relation, 1, null_mut(), 0);
-            (*estate).es_opened_result_relations = pg_sys::lappend(null_mut(), info.cast());
-            choose_triggers(info, triggers)?;
-            try_pg(|| ExecOpenIndices(info, false))?;
             let epq = pg_sys::palloc0(size_of::<EPQState>()).cast::<EPQState>();
             #[cfg(feature = "pg15")]
             pg_sys::EvalPlanQualInit(epq, estate, null_mut(), null_mut(), -1);
             #[cfg(not(feature = "pg15"))]
             pg_sys::EvalPlanQualInit(epq, estate, null_mut(), null_mut(), -1, null_mut());
             pg_sys::AfterTriggerBeginQuery();
-            let key = find_key(relation).ok_or_else(|| internal("a tracked table has no key"))?;
-            Ok(Writer {
+            let mut writer = Writer {
                 tracked,
                 input: Input::of(tracked, (*estate).es_query_cxt),
                 content: Content::of(tracked),
                 old: None,
                 busy: None,
-                by_key: KeyScan::begin(info, key)?,
-                old_slot: pg_sys::table_slot_create(relation, &raw mut (*estate).es_tupleTable),
-                other_slot: pg_sys::table_slot_create(relation, &raw mut (*estate).es_tupleTable),
-                new_slot: pg_sys::ExecInitExtraTupleSlot(estate, (*relation).rd_att, &raw const pg_sys::TTSOpsVirtual),
-                defaults: vec![None; (*(*relation).rd_att).natts as usize],
-                relation,
+                placement: Placement::In(tracked.table),
+                target: None,
+                targets: BTreeMap::new(),
+                root: relation,
+                key_index: find_key(relation).ok_or_else(|| internal("a tracked table has no key"))?,
+                triggers,
+                defaults: vec![None; tracked.width],
                 estate,
-                info,
                 epq,
                 row_memory,
-            })
+            };
+            if tracked.is_partitioned {
+                routing::refresh();
+            } else {
+                writer.target = Some(writer.open_target(tracked.table)?);
+            }
+            Ok(writer)
         }
     }
 
+    /// Opens a leaf that is locked.
+    fn open_target(&mut self, leaf: Oid) -> Result<Rc<Target>> {
+        // SAFETY: in the executor's own memory.
+        let target = Rc::new(unsafe {
+            PgMemoryContexts::For((*self.estate).es_query_cxt)
+                .switch_to(|_| Target::open(self.estate, self.tracked.table, leaf, self.key_index, self.triggers))?
+        });
+        self.targets.insert(leaf.to_u32(), Rc::clone(&target));
+        Ok(target)
+    }
+
+    /// Turns to the partition of a key.
+    fn route(&mut self, key_row: &Row) -> Result<()> {
+        // SAFETY: the row has the key's columns.
+        self.placement = unsafe { placement::of_row(self.tracked, key_row)? };
+        self.target = None;
+        let Placement::In(leaf) = self.placement else { return Ok(()) };
+        self.target = self.targets.get(&leaf.to_u32()).cloned();
+        if self.target.is_none() && partition::try_lock(leaf, pg_sys::RowExclusiveLock) {
+            queue::table_was_free(leaf);
+            self.target = Some(self.open_target(leaf)?);
+        }
+        Ok(())
+    }
+
+    /// Returns the partition of the last key if another transaction has locked it.
+    pub fn locked_partition(&self) -> Option<Oid> {
+        if let (Placement::In(leaf), None) = (self.placement, &self.target) { Some(leaf) } else { None }
+    }
+
+    fn target(&self) -> Result<Rc<Target>> {
+        self.target
+            .clone()
+            .ok_or_else(|| Error::new(state::SERIALIZATION, "the row's partition is being detached").into())
+    }
+
     unsafe fn close(self) -> Result<()> {
-        // SAFETY: each was opened in `open`, and is closed once.
+        // SAFETY: each was opened by the writer, and is closed once.
         unsafe {
-            self.by_key.end();
+            self.targets.values().for_each(|target| target.by_key.end());
             try_pg(|| AfterTriggerEndQuery(self.estate))?;
             pg_sys::EvalPlanQualEnd(self.epq);
             pg_sys::ExecResetTupleTable((*self.estate).es_tupleTable, false);
             pg_sys::ExecCloseResultRelations(self.estate);
             pg_sys::FreeExecutorState(self.estate);
-            pg_sys::table_close(self.relation, pg_sys::NoLock as i32);
+            self.targets.values().for_each(|target| pg_sys::table_close(target.relation, pg_sys::NoLock as i32));
+            pg_sys::table_close(self.root, pg_sys::NoLock as i32);
             try_pg(|| CommandCounterIncrement())
         }
     }
@@ -182,10 +215,9 @@ impl<'a> Writer<'a> {
         }
     }
 
-    /// Returns a row with only the columns of a key.
+    /// Returns a row with only the columns of a key. The calls that follow work in its partition.
     pub fn key_row(&mut self, key: &str) -> Result<Row> {
-        let columns = self.defaults.len();
-        let mut row = Row { values: vec![Datum::null(); columns], nulls: vec![true; columns] };
+        let mut row = Row::of_nulls(self.tracked.width);
         for (&number, text) in self.tracked.key.iter().zip(key_texts(self.tracked, key)?) {
             row.set(self.tracked.columns[number].place, self.input.text(number, Some(&text))?);
         }
@@ -193,6 +225,9 @@ impl<'a> Writer<'a> {
         let spelt = unsafe { self.content.key(&row)? };
         if spelt != key {
             return Err(Error::new(state::REFUSED_ROW, format!("the table spells key \"{key}\" as \"{spelt}\"")).into());
+        }
+        if self.tracked.is_partitioned {
+            self.route(&row)?;
         }
         Ok(row)
     }
@@ -202,8 +237,11 @@ impl<'a> Writer<'a> {
         let key = self.tracked.key.iter().map(|number| row.value(&self.tracked.columns[*number])).collect::<Vec<_>>();
         self.old = None;
         self.busy = None;
+        let Some(target) = &self.target else {
+            return Ok(if self.locked_partition().is_some() { Found::Busy } else { Found::Nothing });
+        };
         // SAFETY: the table's own index and slot.
-        let Some((place, busy)) = (unsafe { self.by_key.find(&key, self.old_slot)? }) else {
+        let Some((place, busy)) = (unsafe { target.by_key.find(&key, target.old_slot)? }) else {
             return Ok(Found::Nothing);
         };
         self.busy = busy;
@@ -218,18 +256,20 @@ impl<'a> Writer<'a> {
     }
 
     fn lock(&mut self, place: ItemPointerData, mode: pg_sys::LockTupleMode::Type) -> Result<bool> {
+        let target = self.target()?;
         let is_locked = self.lock_version(place, mode, pg_sys::LockWaitPolicy::LockWaitSkip, 0)?;
         // SAFETY: the slot holds the version, also if it could not be locked.
         unsafe {
-            self.old = is_locked.then(|| Row::of_slot(self.old_slot));
-            self.busy = (!is_locked).then(|| Busy::of(self.old_slot, Some(mode)));
+            self.old = is_locked.then(|| target.row(target.old_slot));
+            self.busy = (!is_locked).then(|| Busy::of(target.old_slot, Some(mode)));
         }
         Ok(is_locked)
     }
 
     /// Queues for the lock of a busy row, and follows its updates, as a statement does.
     pub fn wait_for(&mut self, (place, mode): (ItemPointerData, pg_sys::LockTupleMode::Type)) -> Result<()> {
-        let flags = pg_sys::TUPLE_LOCK_FLAG_FIND_LAST_VERSION as u8;
+        // PostgreSQL raises an error if it follows a row that has moved to another partition.
+        let flags = if self.tracked.is_partitioned { 0 } else { pg_sys::TUPLE_LOCK_FLAG_FIND_LAST_VERSION as u8 };
         self.lock_version(place, mode, pg_sys::LockWaitPolicy::LockWaitBlock, flags).map(drop)
     }
 
@@ -240,13 +280,14 @@ impl<'a> Writer<'a> {
         policy: pg_sys::LockWaitPolicy::Type,
         flags: u8,
     ) -> Result<bool> {
+        let target = self.target()?;
         // SAFETY: a committed version of a row of the open table, which the writer's snapshot keeps from being pruned.
         unsafe {
-            let lock = (*(*self.relation).rd_tableam).tuple_lock.ok_or_else(|| internal("cannot lock rows"))?;
+            let lock = (*(*target.relation).rd_tableam).tuple_lock.ok_or_else(|| internal("cannot lock rows"))?;
             let (snapshot, command) = ((*self.estate).es_snapshot, pg_sys::GetCurrentCommandId(true));
             let mut failure = pg_sys::TM_FailureData::default();
             let result = try_pg(|| {
-                lock(self.relation, &mut place, snapshot, self.old_slot, command, mode, policy, flags, &mut failure)
+                lock(target.relation, &mut place, snapshot, target.old_slot, command, mode, policy, flags, &mut failure)
             })?;
             Ok(result == pg_sys::TM_Result::TM_Ok)
         }
@@ -255,28 +296,29 @@ impl<'a> Writer<'a> {
     /// Returns the position of the row that was found.
     pub fn old_place(&self) -> Option<ItemPointerData> {
         // SAFETY: the writer's own slot.
-        self.old.as_ref().map(|_| unsafe { (*self.old_slot).tts_tid })
+        self.old.as_ref().and(self.target.as_ref()).map(|target| unsafe { (*target.old_slot).tts_tid })
     }
 
     /// Returns the transaction that wrote the row that was found.
     pub fn old_writer(&self) -> Option<pg_sys::TransactionId> {
         // SAFETY: the writer's own slot, which holds a row of a heap.
-        self.old.as_ref().map(|_| unsafe {
-            let row = pg_sys::ExecFetchSlotHeapTuple(self.old_slot, false, core::ptr::null_mut());
+        self.old.as_ref().and(self.target.as_ref()).map(|target| unsafe {
+            let row = pg_sys::ExecFetchSlotHeapTuple(target.old_slot, false, core::ptr::null_mut());
             (*(*row).t_data).t_choice.t_heap.t_xmin
         })
     }
 
     /// Takes a version that this transaction has written or deleted as the row that was found.
     pub fn recall(&mut self, mut place: ItemPointerData) -> Result<()> {
+        let target = self.target()?;
         // SAFETY: such a version stays until the transaction ends.
         unsafe {
-            let fetch = (*(*self.relation).rd_tableam).tuple_fetch_row_version;
+            let fetch = (*(*target.relation).rd_tableam).tuple_fetch_row_version;
             let fetch = fetch.ok_or_else(|| internal("cannot fetch rows"))?;
-            if !try_pg(|| fetch(self.relation, &mut place, &raw mut pg_sys::SnapshotAnyData, self.old_slot))? {
+            if !try_pg(|| fetch(target.relation, &mut place, &raw mut pg_sys::SnapshotAnyData, target.old_slot))? {
                 return Err(internal("a row of this transaction is gone"));
             }
-            self.old = Some(Row::of_slot(self.old_slot));
+            self.old = Some(target.row(target.old_slot));
         }
         Ok(())
     }
@@ -286,11 +328,11 @@ impl<'a> Writer<'a> {
         // SAFETY: a column of the open table; the expression lives in the executor's memory.
         unsafe {
             if self.defaults[place].is_none() {
-                let column = &*attribute((*self.relation).rd_att, place);
+                let column = &*attribute((*self.root).rd_att, place);
                 let expression = match column.attisdropped || column.attgenerated != 0 {
                     true => null_mut(),
                     false => PgMemoryContexts::For((*self.estate).es_query_cxt)
-                        .switch_to(|_| pg_sys::build_column_default(self.relation, place as i32 + 1)),
+                        .switch_to(|_| pg_sys::build_column_default(self.root, place as i32 + 1)),
                 };
                 self.defaults[place] = Some(try_pg(|| ExecPrepareExpr(expression.cast(), self.estate))?);
             }
@@ -303,39 +345,40 @@ impl<'a> Writer<'a> {
 
     /// Takes a row as the one to write, and computes its generated columns.
     pub fn stage(&mut self, row: &Row) -> Result<()> {
+        let target = self.target()?;
         // SAFETY: the slot has the table's columns.
         unsafe {
-            pg_sys::ExecClearTuple(self.new_slot);
-            (*self.new_slot).tts_values.copy_from(row.values.as_ptr(), row.values.len());
-            (*self.new_slot).tts_isnull.copy_from(row.nulls.as_ptr(), row.nulls.len());
-            pg_sys::ExecStoreVirtualTuple(self.new_slot);
-            if (*(*self.relation).rd_att).constr.as_ref().is_none_or(|all| !all.has_generated_stored) {
+            target.store(row);
+            if (*(*target.relation).rd_att).constr.as_ref().is_none_or(|all| !all.has_generated_stored) {
                 return Ok(());
             }
-            (*self.new_slot).tts_tableOid = self.tracked.table;
+            (*target.new_slot).tts_tableOid = (*target.relation).rd_id;
             self.execute(|| {
-                ExecComputeStoredGenerated(self.info, self.estate, self.new_slot, pg_sys::CmdType::CMD_INSERT)
+                ExecComputeStoredGenerated(target.info, self.estate, target.new_slot, pg_sys::CmdType::CMD_INSERT)
             })
         }
     }
 
     /// Raises the error of a CHECK or NOT NULL that refuses the staged row.
     pub fn check(&self) -> Result<()> {
+        let target = self.target()?;
         // SAFETY: the writer's own state. A table with a key has constraints.
-        self.execute(|| unsafe { ExecConstraints(self.info, self.new_slot, self.estate) })
+        self.execute(|| unsafe { ExecConstraints(target.info, target.new_slot, self.estate) })
     }
 
     /// Returns the other rows with which the staged one would break these constraints, given by their numbers.
     pub fn holders(&mut self, constraints: impl Iterator<Item = usize>) -> Result<Vec<Holder>> {
+        let target = self.target()?;
         let mut found = Vec::new();
         for constraint in constraints {
             // SAFETY: the writer's own state.
             unsafe {
-                let (new, index) = (Row::of_slot(self.new_slot), self.tracked.unique_index(constraint)?.oid);
-                holders::of_row(self.info, self.estate, index, self.new_slot, self.other_slot, |is_busy| {
-                    let (other, place) = (Row::of_slot(self.other_slot), (*self.other_slot).tts_tid);
+                let (new, index) =
+                    (target.row(target.new_slot), target.index(self.tracked.unique_index(constraint)?.oid));
+                holders::of_row(target.info, self.estate, index, target.new_slot, target.other_slot, |is_busy| {
+                    let (other, place) = (target.row(target.other_slot), (*target.other_slot).tts_tid);
                     if !self.content.has_same_key(&new, &other) {
-                        self.busy = self.busy.or_else(|| is_busy.then(|| Busy::of(self.other_slot, None)));
+                        self.busy = self.busy.or_else(|| is_busy.then(|| Busy::of(target.other_slot, None)));
                         found.push(Holder { constraint, key: self.content.key(&other)?, place, is_busy });
                     }
                     Ok(())
@@ -348,26 +391,31 @@ impl<'a> Writer<'a> {
     /// Returns the row with the greatest value at this position of a constraint's index, of those that agree with the
     /// staged row in the index's other columns.
     pub fn last_in_series(&mut self, constraint: usize, at: usize) -> Result<Option<Row>> {
-        let column = (self.tracked.unique_index(constraint)?.oid, at);
+        let target = self.target()?;
+        let column = (target.index(self.tracked.unique_index(constraint)?.oid), at);
         // SAFETY: the writer's own state.
         unsafe {
-            let is_found = holders::last_in_series(self.info, self.estate, column, self.new_slot, self.other_slot)?;
-            Ok(is_found.then(|| Row::of_slot(self.other_slot)))
+            let is_found =
+                holders::last_in_series(target.info, self.estate, column, target.new_slot, target.other_slot)?;
+            Ok(is_found.then(|| target.row(target.other_slot)))
         }
     }
 
     /// Writes the staged row, which is `row`, over the one that was found, if any.
     pub fn write(&mut self, row: &Row) -> Result<()> {
+        let target = self.target()?;
         // SAFETY: the writer's own state; the old row is locked.
         unsafe {
             self.execute(|| match self.old {
-                Some(_) => ExecSimpleRelationUpdate(self.info, self.estate, self.epq, self.old_slot, self.new_slot),
-                None => ExecSimpleRelationInsert(self.info, self.estate, self.new_slot),
+                Some(_) => {
+                    ExecSimpleRelationUpdate(target.info, self.estate, self.epq, target.old_slot, target.new_slot)
+                }
+                None => ExecSimpleRelationInsert(target.info, self.estate, target.new_slot),
             })?;
-            if (*self.info).ri_TrigDesc.is_null() {
+            if (*target.info).ri_TrigDesc.is_null() {
                 return Ok(());
             }
-            let (written, is_stored) = (Row::of_slot(self.new_slot), (*self.new_slot).tts_tid.ip_posid != 0);
+            let (written, is_stored) = (target.row(target.new_slot), (*target.new_slot).tts_tid.ip_posid != 0);
             let is_intact = is_stored && self.tracked.columns.iter().all(|column| is_same(column, row, &written));
             if is_intact { Ok(()) } else { Err(altered_by_trigger().into()) }
         }
@@ -376,36 +424,39 @@ impl<'a> Writer<'a> {
     /// Like [`Writer::write`] for a row with a new unique value, but leaves its index entries to [`Writer::index`].
     /// Rows that swap values are thus updated, not deleted and inserted, and whoever waits for them finds them.
     pub fn write_unindexed(&mut self, row: &Row) -> Result<ItemPointerData> {
+        let target = self.target()?;
         // SAFETY: the executor skips the indexes if it counts none.
         unsafe {
-            let indexes = core::mem::take(&mut (*self.info).ri_NumIndices);
+            let indexes = core::mem::take(&mut (*target.info).ri_NumIndices);
             self.write(row)?;
-            (*self.info).ri_NumIndices = indexes;
-            Ok((*self.new_slot).tts_tid)
+            (*target.info).ri_NumIndices = indexes;
+            Ok((*target.new_slot).tts_tid)
         }
     }
 
     /// Adds the index entries of a row that [`Writer::recall`] has fetched.
     pub fn index(&mut self) -> Result<()> {
+        let target = self.target()?;
         // SAFETY: the slot holds a heap tuple. One that is reached through its older version has no entries.
         unsafe {
-            let tuple = pg_sys::ExecFetchSlotHeapTuple(self.old_slot, false, null_mut());
+            let tuple = pg_sys::ExecFetchSlotHeapTuple(target.old_slot, false, null_mut());
             if u32::from((*(*tuple).t_data).t_infomask2) & pg_sys::HEAP_ONLY_TUPLE != 0 {
                 return Err(Error::new(state::REFUSED_ROW, "the row has no new unique value").into());
             }
-            self.execute(|| crate::apply::rows::index(self.info, self.old_slot, self.estate))
+            self.execute(|| crate::apply::rows::index(target.info, target.old_slot, self.estate))
         }
     }
 
     /// Deletes the row that was found and fully locked.
     pub fn delete(&mut self) -> Result<()> {
+        let target = self.target()?;
         // SAFETY: the writer's own state.
         unsafe {
-            self.execute(|| ExecSimpleRelationDelete(self.info, self.estate, self.epq, self.old_slot))?;
-            let shows = (*(*self.relation).rd_tableam).tuple_satisfies_snapshot;
+            self.execute(|| ExecSimpleRelationDelete(target.info, self.estate, self.epq, target.old_slot))?;
+            let shows = (*(*target.relation).rd_tableam).tuple_satisfies_snapshot;
             let shows = shows.ok_or_else(|| internal("the table cannot tell what is visible"))?;
-            let has_triggers = !(*self.info).ri_TrigDesc.is_null();
-            if has_triggers && try_pg(|| shows(self.relation, self.old_slot, &raw mut pg_sys::SnapshotSelfData))? {
+            let has_triggers = !(*target.info).ri_TrigDesc.is_null();
+            if has_triggers && try_pg(|| shows(target.relation, target.old_slot, &raw mut pg_sys::SnapshotSelfData))? {
                 return Err(altered_by_trigger().into());
             }
         }
@@ -435,7 +486,10 @@ unsafe fn executor_for(relation: pg_sys::Relation) -> *mut EState {
         (*entry).relkind = (*(*relation).rd_rel).relkind;
         (*entry).rellockmode = pg_sys::RowExclusiveLock as i32;
         let offset = -pg_sys::FirstLowInvalidHeapAttributeNumber;
-        let columns = pg_sys::bms_add_range(null_mut(), 1 + offset, (*(*relation).rd_att).natts + offset);
+        // Partitions share the entry, and may have more dropped columns.
+        let is_partitioned = (*entry).relkind as u8 == pg_sys::RELKIND_PARTITIONED_TABLE;
+        let width = if is_partitioned { pg_sys::MaxHeapAttributeNumber as i32 } else { (*(*relation).rd_att).natts };
+        let columns = pg_sys::bms_add_range(null_mut(), 1 + offset, width + offset);
         let entries = pg_sys::lappend(null_mut(), entry.cast());
         #[cfg(feature = "pg15")]
         {
@@ -456,23 +510,4 @@ unsafe fn executor_for(relation: pg_sys::Relation) -> *mut EState {
         pg_sys::MakePerTupleExprContext(estate);
         estate
     }
-}
-
-/// Disables gundb's own trigger in the executor's copy of the table's triggers, and drops the copy if none would fire.
-unsafe fn choose_triggers(info: *mut ResultRelInfo, triggers: Triggers) -> Result<()> {
-    let function = catalog::extension()?.track_function;
-    // SAFETY: InitResultRelInfo has made the copy.
-    unsafe {
-        let Some(all) = (*info).ri_TrigDesc.as_ref() else { return Ok(()) };
-        let all = core::slice::from_raw_parts_mut(all.triggers, all.numtriggers as usize);
-        all.iter_mut().filter(|trigger| trigger.tgfoid == function).for_each(|own| own.tgenabled = b'D' as _);
-        // At the commit, a trigger would run with the worker's rights, and its error would refuse the delivery.
-        for trigger in all.iter_mut().filter(|trigger| !trigger.tgisinternal) {
-            (trigger.tgdeferrable, trigger.tginitdeferred) = (false, false);
-        }
-        if triggers == Triggers::None || !all.iter().any(|trigger| matches!(trigger.tgenabled as u8, b'A' | b'R')) {
-            (*info).ri_TrigDesc = null_mut();
-        }
-    }
-    Ok(())
 }

@@ -88,13 +88,15 @@ pub unsafe fn into_range(trigger: &pg_sys::TriggerData) -> Result<pg_sys::HeapTu
     }
     // SAFETY: the caller's promise. An integer that fits its column is a datum of that type.
     unsafe {
-        let tracked = table::of_relation(trigger.tg_relation)?;
+        let (tracked, partition) = table::of_trigger(trigger)?;
         let Some(range) = tracked.range() else { return Ok(tuple) };
-        let (old, new) = (old.map(|slot| Row::of_slot(slot)), Row::of_slot(new));
+        let row = |slot| Row::of_slot(slot).in_root(partition.as_deref());
+        let (old, new) = (old.map(row), row(new));
         for (column, before, after) in written(&tracked, old.as_ref(), &new) {
             let own = range.counter(after, before);
             if own != after && Some(own) <= column.integer_max() {
-                let (mut number, mut value, mut is_null) = (column.place as i32 + 1, Datum::from(own), false);
+                let place = partition.as_ref().map_or(column.place, |partition| partition.place(column.place));
+                let (mut number, mut value, mut is_null) = (place as i32 + 1, Datum::from(own), false);
                 let descriptor = (*trigger.tg_relation).rd_att;
                 tuple = pg_sys::heap_modify_tuple_by_cols(
                     tuple,

@@ -78,7 +78,7 @@ const TABLE: &str = "
                 'has_sequence', a.attname IN (SELECT s.column FROM gundb.table_sequences($1::regclass) s),
                 'parent', (SELECT json_build_array(p.relname, NOT x.indisprimary)
                              FROM pg_constraint k JOIN pg_class p ON p.oid = k.confrelid JOIN pg_index x ON x.indexrelid = k.conindid
-                            WHERE k.conrelid = c.oid AND a.attnum = ANY (k.conkey) LIMIT 1),
+                            WHERE k.conrelid = c.oid AND k.conparentid = 0 AND a.attnum = ANY (k.conkey) LIMIT 1),
                 'is_tied', EXISTS (SELECT FROM pg_constraint k WHERE k.conrelid = c.oid AND k.contype IN ('c', 'x')
                                       AND a.attnum = ANY (k.conkey) AND cardinality(k.conkey) > 1))
               FROM pg_attribute a JOIN pg_type d ON d.oid = a.atttypid JOIN pg_type t ON t.oid = coalesce(nullif(d.typbasetype, 0), d.oid)
@@ -108,7 +108,7 @@ pub fn table_names(connection: &Connection, schema: &str) -> Result<Vec<TableNam
     let statement = "
         SELECT c.relname::text, c.oid::regclass::text,
                EXISTS (SELECT FROM pg_trigger t WHERE t.tgrelid = c.oid AND t.tgfoid = 'gundb.track'::regproc)::text
-          FROM pg_class c WHERE c.relnamespace = quote_ident($1)::regnamespace AND c.relkind IN ('r', 'p')";
+          FROM pg_class c WHERE c.relnamespace = quote_ident($1)::regnamespace AND c.relkind IN ('r', 'p') AND NOT c.relispartition";
     let rows = connection.rows(statement, &[Value::Text(schema)])?;
     rows.iter()
         .map(|row| Ok(TableName { name: row.parsed(0)?, label: row.parsed(1)?, is_tracked: row.is(2)? }))

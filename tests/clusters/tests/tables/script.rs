@@ -104,6 +104,11 @@ async fn table_homes_refuse_and_rules_warn() {
 }
 
 #[tokio::test]
+async fn table_partitions_are_each_sites_own() {
+    run("partitions").await;
+}
+
+#[tokio::test]
 #[ignore = "needs PostGIS: make test-postgis"]
 async fn postgis_geometries_arrive_byte_for_byte() {
     SCRIPT.run("postgis", &[Postgres::fifteen()]).await;

@@ -1,0 +1,135 @@
+//! A partition that was attached or created joins the history, and gets the rows that were hidden or late.
+//!
+//! Must hold: the transaction's noted changes do not become events here. Tools move rows by DELETE, ATTACH and INSERT,
+//! and a row that is deleted and inserted again would add to its sums again.
+//!
+//! Unsafe: rows.
+
+use crate::catalog;
+use crate::error::{Error, Result, state};
+use crate::pg::advisory;
+use crate::pg::partition::{self, Partition};
+use crate::settings;
+use crate::state::changes::{First, Origin};
+use crate::state::partitions::Tid;
+use crate::state::transaction;
+use crate::tracking::begin::Snapshot;
+use crate::tracking::content::Content;
+use crate::tracking::events::Appender;
+use crate::tracking::histories::Histories;
+use crate::tracking::join::Joiner;
+use crate::tracking::partitions::placement::{self, Placement};
+use crate::tracking::partitions::{hidden, reveal};
+use crate::tracking::table::Tracked;
+use crate::tracking::unfinished::{next_command, refuse_unfinished};
+use crate::tracking::versions::Versions;
+use crate::tracking::{blank, first, merge, reach, rows, untracked};
+use pgrx::PgMemoryContexts;
+use pgrx::pg_sys::{self, Oid};
+use std::collections::HashSet;
+use std::ops::ControlFlow;
+
+/// Runs after the statement that has made a table a partition.
+pub fn join(tracked: &Tracked, table: Oid) -> Result<()> {
+    refuse_unfinished(tracked.table)?;
+    let leaves = partition::lock_leaves(table, pg_sys::AccessExclusiveLock)?;
+    let add = |leaf: &Oid| transaction::with(|t| t.changes.partitions.add(*leaf));
+    let numbers = leaves.iter().map(add).collect::<Result<Vec<_>>>()?;
+    let has_rows = rows::exist_in(&leaves)?;
+    if has_rows {
+        blank::before_write(tracked)?;
+        reach::before_write(&*first::reread(tracked)?)?;
+    } else if blank::awaited_site(tracked)?.is_some() {
+        return Ok(());
+    }
+    // Until the commit, a delivery would not know the partition.
+    advisory::lock_rows(tracked.table, pg_sys::ExclusiveLock)?;
+    let tracked = &*first::reread(tracked)?;
+    let range = hidden::condition(tracked, &hidden::range_of(tracked, table)?)?;
+    let is_default = Partition::of(table)?.default_level.is_some();
+    let overlapping =
+        Vec::from_iter(hidden::ranges(tracked)?.iter().filter(|one| !is_default && one.condition.may_overlap(&range)));
+    reveal::with_present_histories(tracked, |histories| {
+        let late = if histories.is_incomplete()? { Vec::new() } else { catalog::late_row_keys(tracked.table)? };
+        if !has_rows && late.is_empty() && overlapping.is_empty() {
+            return Ok(());
+        }
+        let changed = changed_keys(tracked)?;
+        if has_rows {
+            give_rows(histories, table, &numbers, &changed)?;
+        }
+        let is_wanted = |key: &str, leaf| leaves.contains(&leaf) && !changed.contains(key);
+        merge::fill(histories, |write| {
+            late.iter().try_for_each(|key| match placement::of_key(tracked, key)? {
+                Placement::In(leaf) if is_wanted(key, leaf) => write(key),
+                _ => Ok(()),
+            })
+        })?;
+        reveal::ranges(histories, &overlapping, is_wanted)
+    })?;
+    let command = next_command();
+    transaction::with(|t| numbers.iter().for_each(|number| t.changes.partitions.set_joined_before(*number, command)));
+    Ok(())
+}
+
+/// Returns the keys of the rows that this transaction has changed or deleted, without having written their events.
+fn changed_keys(tracked: &Tracked) -> Result<HashSet<String>> {
+    let notes = transaction::with(|t| t.changes.unwritten(tracked.table).to_vec());
+    let mut content = Content::of(tracked);
+    let mut memory = PgMemoryContexts::new("gundb changed rows");
+    // SAFETY: the relation is open, and these are its rows. A key needs no memory of the context.
+    rows::with_relation(tracked.table, |relation| unsafe {
+        let mut versions = Versions::of_notes(relation, &notes)?;
+        let mut keys = HashSet::new();
+        for note in notes.iter().filter(|note| note.origin == Origin::Existed) {
+            let Some(version) = versions.at(note.tid) else { continue };
+            keys.insert(memory.switch_to(|_| content.key(&versions.row(&version)))?);
+            memory.reset();
+        }
+        Ok(keys)
+    })
+}
+
+/// Appends events for the rows that the history does not know, and fails if others differ from it. Rows whose keys are
+/// `changed` are only noted, so that the commit compares them with the rows that they replace.
+fn give_rows(histories: &Histories, table: Oid, numbers: &[u16], changed: &HashSet<String>) -> Result<()> {
+    histories.refuse_incomplete()?;
+    let tracked = histories.tracked;
+    let label = catalog::quoted_table(table)?;
+    let forgotten = untracked::forgotten_keys(histories)?;
+    let mut joiner = Joiner::new(tracked, &[])?;
+    let mut content = Content::of(tracked);
+    let mut appender = Appender::open(tracked)?;
+    settings::with_context(|context| appender.set_context(context))?;
+    for &number in numbers {
+        let leaf = transaction::with(|t| t.changes.partitions.table(number));
+        let default_level = Partition::of(leaf)?.default_level;
+        // SAFETY: the snapshot is registered, and these are rows of the table.
+        unsafe {
+            rows::each_in(tracked.table, leaf, Snapshot::latest()?.get(), |row, tid| {
+                default_level.map_or(Ok(()), |level| hidden::refuse_row(tracked, row, level))?;
+                let key = content.key(row)?;
+                if changed.contains(&key) {
+                    let note = First { tid: Tid { partition: number, ..tid }, origin: Origin::Attached };
+                    settings::with_context(|context| {
+                        transaction::with(|t| t.changes.add(tracked.table, note, context))
+                    });
+                } else if forgotten.contains(&key) {
+                    return Err(has_forgotten_row(&label, &key).into());
+                } else if let Some(event) = joiner.meet(&mut content, &key, row, &histories.of(&key)?)? {
+                    appender.push(event)?;
+                }
+                Ok(ControlFlow::Continue(()))
+            })?;
+        }
+    }
+    joiner.refuse_partition(&label)?;
+    joiner.warn_of_closed_history()?;
+    appender.flush()
+}
+
+fn has_forgotten_row(label: &str, key: &str) -> Error {
+    Error::new(state::WRONG_STATE, format!("table {label} has a row that was forgotten"))
+        .detail(format!("Its key is \"{key}\"."))
+        .hint("Delete the row, or give it a new key if it is another one. Then attach the table again.")
+}

@@ -1,0 +1,93 @@
+//! Brings rows back from hidden ranges, and ends the ranges that hide no row any more.
+//!
+//! Keys are texts in the history, so finding those of a range means reading all of it.
+//!
+//! Must hold: no events arrive meanwhile.
+//!
+//! Unsafe: rows.
+
+use crate::catalog;
+use crate::error::Result;
+use crate::pg::partition::{self, Partition};
+use crate::pg::scan::Visibility;
+use crate::pg::spi;
+use crate::tracking::begin::Snapshot;
+use crate::tracking::content::{Content, Row};
+use crate::tracking::histories::{Histories, with_histories};
+use crate::tracking::partitions::hidden;
+use crate::tracking::partitions::placement::{self, Placement};
+use crate::tracking::table::{HiddenRange, Tracked};
+use crate::tracking::{merge, rows};
+use pgrx::pg_sys::Oid;
+use std::collections::HashSet;
+use std::ops::ControlFlow;
+
+/// Writes the rows of these ranges that are no longer hidden, if `is_wanted` says so for their key and partition. Those
+/// without a partition become late.
+pub fn ranges(histories: &Histories, ranges: &[&HiddenRange], is_wanted: impl Fn(&str, Oid) -> bool) -> Result<()> {
+    if ranges.is_empty() {
+        return Ok(());
+    }
+    histories.refuse_incomplete()?;
+    let tracked = histories.tracked;
+    let mut hides_rows = vec![false; ranges.len()];
+    merge::fill(histories, |write| {
+        histories.each(None, |key, changes| {
+            let locate = |row: &Row, placement| Ok((numbers_with(ranges, row)?, placement));
+            match placement::with_key(tracked, key, locate)?.filter(|(numbers, _)| !numbers.is_empty()) {
+                Some((numbers, Placement::Hidden)) if histories.history(changes).row().is_some() => {
+                    numbers.into_iter().for_each(|number| hides_rows[number] = true);
+                }
+                Some((_, Placement::In(leaf))) if is_wanted(key, leaf) => write(key)?,
+                Some((_, Placement::Nowhere)) => write(key)?,
+                _ => {}
+            }
+            Ok(())
+        })
+    })?;
+    let mut ended = ranges.iter().zip(hides_rows).filter(|(_, hides_rows)| !hides_rows);
+    ended.try_for_each(|(one, _)| hidden::set(tracked, &one.range, false))
+}
+
+/// Returns the numbers of the ranges whose conditions a key's row meets.
+fn numbers_with(ranges: &[&HiddenRange], row: &Row) -> Result<Vec<usize>> {
+    let mut numbers = Vec::new();
+    for (number, range) in ranges.iter().enumerate() {
+        // SAFETY: the conditions name only columns of the key.
+        numbers.extend(unsafe { range.condition.holds_for(&row.values, &row.nulls)? }.then_some(number));
+    }
+    Ok(numbers)
+}
+
+/// Deals with the hidden ranges of a history that a table takes up, which may have other partitions by now, or none.
+/// Otherwise the rows that it lacks would count as deleted.
+pub fn after_pause(tracked: &Tracked) -> Result<()> {
+    catalog::note_attached(tracked.table, &tracked.stream)?;
+    let all = Vec::from_iter(hidden::ranges(tracked)?);
+    if all.is_empty() {
+        return Ok(());
+    }
+    with_present_histories(tracked, |histories| {
+        let mut content = Content::of(tracked);
+        let mut present = HashSet::new();
+        for leaf in partition::leaves(tracked.table)? {
+            let default_level = Partition::within(tracked.table, leaf)?.and_then(|one| one.default_level);
+            // SAFETY: the snapshot is registered, and these are rows of the table.
+            unsafe {
+                rows::each_in(tracked.table, leaf, Snapshot::latest()?.get(), |row, _| {
+                    if !numbers_with(&all, row)?.is_empty() {
+                        default_level.map_or(Ok(()), |level| hidden::refuse_row(tracked, row, level))?;
+                        present.insert(content.key(row)?);
+                    }
+                    Ok(ControlFlow::Continue(()))
+                })?;
+            }
+        }
+        ranges(histories, &all, |key, _| !present.contains(key))
+    })
+}
+
+/// Runs `f` as the table's owner, with its history as of now.
+pub fn with_present_histories(tracked: &Tracked, f: impl FnOnce(&Histories) -> Result<()>) -> Result<()> {
+    spi::as_table_owner(tracked.table, || spi::with_latest_snapshot(|| with_histories(tracked, Visibility::Latest, f)))
+}
