@@ -24,7 +24,7 @@ SELECT gundb.track_table_with('sale', sum => '{n}');
 SELECT gundb.track_table('jan');
 SELECT gundb.untrack_table('jan');
 UPDATE feb SET n = n + 1;
-COPY jan FROM STDIN CSV;
+COPY jan FROM STDIN (DELIMITER ',');
 5,1,1,e
 \.
 :news
