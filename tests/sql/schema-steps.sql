@@ -13,7 +13,7 @@ SELECT FROM gundb.track_schema(options => '{"*": {"sequences": ["receipt_*"]}}')
 SELECT gundb.migrate(E'\uFEFFBEGIN;\r\nCREATE TABLE color (id int PRIMARY KEY);\r\nCREATE INDEX CONCURRENTLY ON color (id); SET search_path = pg_temp; COMMIT;');
 SELECT "table" FROM gundb.tracked_table ORDER BY stream;
 SELECT gundb.migrate('ALTER TABLE product ADD cents int; SELECT 1 / 0');
-SELECT gundb.migrate('CREATE TABLE tag (id float PRIMARY KEY); INSERT INTO tag VALUES (random())');
+SELECT gundb.migrate('CREATE TABLE tag (id uuid PRIMARY KEY); INSERT INTO tag VALUES (gen_random_uuid())');
 SELECT gundb.migrate(NULL);
 SELECT gundb.migrate('-- nothing');
 SELECT gundb.migrate('SELECT 1; COMMIT; SELECT 2');

@@ -29,8 +29,8 @@ CHANGES = [
     "ALTER TABLE item ADD c{n} int DEFAULT {n}",
     "ALTER TABLE item ADD c{n} int; UPDATE item SET c{n} = id * {n} WHERE c{n} IS NULL",
     "CREATE INDEX i{n} ON item (n)",
-    """CREATE TABLE t{n} (id float PRIMARY KEY); SELECT gundb.once('{n}', 'INSERT INTO t{n} VALUES (random())');
-       SELECT FROM gundb.track_schema()""",
+    """CREATE TABLE t{n} (id uuid PRIMARY KEY);
+       SELECT gundb.once('{n}', 'INSERT INTO t{n} VALUES (gen_random_uuid())'); SELECT FROM gundb.track_schema()""",
     "CREATE INDEX i{n} ON item (sold); SELECT gundb.once('{n}', 'UPDATE item SET sold = sold + 1 WHERE id = 0')",
     "ALTER TABLE item RENAME {column} TO c{n}",
     "ALTER TABLE item ALTER {column} TYPE bigint, ADD CONSTRAINT k{n} CHECK (n >= 0)",
