@@ -30,7 +30,7 @@ SELECT concat('conflicts: ', message) FROM gundb.problem
 SELECT concat('tables: ', message, ' ', what_to_do) FROM gundb.table_problems() WHERE status <> 'OK'"""
 
 # Orphans, clashes and overlaps are true results of merging, so their warnings are no alarms, and excuse no difference.
-MERGE_WARNING = re.compile(r"gundb\.orphans|gundb\.close_conflicts|refer to the forgotten row")
+MERGE_WARNING = re.compile(r"gundb\.orphans|gundb\.close_conflicts|refer to the forgotten row|held up: an overlap")
 
 PENDING = "SELECT concat_ws(' ', view, key, reason) FROM gundb.pending"
 SELF_CHECK = """

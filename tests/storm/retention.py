@@ -31,6 +31,8 @@ CHURN = {"product": "edits = edits + 1", "line": "pos = 1000 - pos", "tag": "hit
 HEALTH = "SELECT message FROM gundb.check_health('retention')"
 IS_CLOSED = "SELECT 1 FROM gundb.retention WHERE stream = %s AND closed_by IS NOT NULL"
 IS_SHORT = f"SELECT 1 FROM gundb.retention WHERE stream = %s AND keep = '{SHORT}'"
+AWAITS_SETTLEMENT = """SELECT 1 FROM gundb.retention r JOIN gundb.conflict c USING (stream)
+    WHERE stream = %s AND r.kept_by IS NULL AND c.kind IN ('clash', 'overlap')"""
 IS_ORDER = "type = 'gundb.Forgotten'"
 
 
@@ -117,7 +119,8 @@ class Retention:
             if not one.admin.ask(IS_SHORT, table) or held(one.admin, history, IS_ORDER) or ("a", table) in self.gaps:
                 return True
             dots = held(one.admin, history)
-            return dots != whole_lanes(dots)
+            # Without a keeper, a site drops nothing from an open clash or overlap on.
+            return dots != whole_lanes(dots) or bool(one.admin.ask(AWAITS_SETTLEMENT, table))
 
         def is_done() -> bool:
             if edge:
