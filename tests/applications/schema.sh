@@ -3,7 +3,7 @@
 #
 #   schema.sh FILE ...   scripts for psql that create tables in the schema public and fill them, such as Pagila's
 #
-# Partitioned tables become plain ones first. VERSION=18 chooses PostgreSQL 18.
+# VERSION=18 chooses PostgreSQL 18.
 set -euo pipefail
 (($#)) || { echo "usage: $0 FILE ..." >&2; exit 2; }
 mapfile -t files < <(realpath -e "$@")
@@ -19,11 +19,8 @@ track_schema() {
                            FROM (SELECT result, count(*) FROM gundb.track_schema(strict => true) GROUP BY 1 ORDER BY 1) r")"
 }
 
-for database in original paris tokyo oslo; do createdb "$database"; done
-sed -E '/^(DROP|CREATE) DATABASE |^\\c(onnect)? /d' "${files[@]}" | load original
-pg_dump --load-via-partition-root original | sed -E 's/^PARTITION BY .*;$/;/; /^ALTER (TABLE|INDEX) .* ATTACH PARTITION /d' | load paris
-at original "SELECT format('DROP TABLE %s CASCADE;', oid::regclass) FROM pg_class WHERE relispartition AND relkind IN ('r', 'p')" |
-    load paris
+for database in paris tokyo oslo; do createdb "$database"; done
+sed -E '/^(DROP|CREATE) DATABASE |^\\c(onnect)? /d' "${files[@]}" | load paris
 SECONDS=0
 
 # Paris has the rows. Tokyo gets its schema from before they were tracked, and oslo from afterwards.

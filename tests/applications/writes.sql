@@ -28,13 +28,13 @@ BEGIN
          ORDER BY random() LIMIT 1;
         IF label IS NOT NULL THEN
             EXECUTE format('UPDATE %s SET %I = current_database()
-                             WHERE ctid IN (SELECT ctid FROM %1$s r ORDER BY r::text LIMIT 5)', t, label);
+                             WHERE (tableoid, ctid) IN (SELECT tableoid, ctid FROM %1$s r ORDER BY r::text LIMIT 5)', t, label);
             GET DIAGNOSTICS written = ROW_COUNT;
             updated := updated + written;
         END IF;
 
         IF NOT EXISTS (SELECT FROM pg_constraint WHERE confrelid = t) THEN
-            EXECUTE format('DELETE FROM %s WHERE ctid IN (SELECT ctid FROM %1$s ORDER BY random() LIMIT 1)', t);
+            EXECUTE format('DELETE FROM %s WHERE (tableoid, ctid) IN (SELECT tableoid, ctid FROM %1$s ORDER BY random() LIMIT 1)', t);
             GET DIAGNOSTICS written = ROW_COUNT;
             deleted := deleted + written;
         END IF;

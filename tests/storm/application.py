@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-KEYS = {"product": "id", "line": "id", "tag": "shop, label"}
+KEYS = {"product": "id", "line": "id", "tag": "season, label"}
 TABLES = tuple(KEYS)
 SERIAL_TABLES = ("product", "line")
 
@@ -17,17 +17,19 @@ CREATE TABLE line (
     UNIQUE (product, pos) DEFERRABLE, qty int NOT NULL DEFAULT 1 CHECK (qty > 0), note text, weight real,
     took interval(0), sizes numeric(8,1)[]);
 CREATE TABLE tag (
-    shop text, label text, PRIMARY KEY (shop, label), rank int UNIQUE, hits int NOT NULL DEFAULT 0, doc jsonb,
+    season text, label text, PRIMARY KEY (season, label), rank int UNIQUE, hits int NOT NULL DEFAULT 0, doc jsonb,
     due timestamp, ratio numeric(8,3))"""
 
 FIRST_ROWS = """
 INSERT INTO product (code, stock, day, name) VALUES ('c1', 10, '2026-01-01', 'lamp'), ('c2', 20, NULL, NULL);
 INSERT INTO line (product, pos, note) VALUES (1, 1, 'first'), (2, 1, NULL);
-INSERT INTO tag (shop, label, rank, hits, due, ratio) VALUES ('s', 'l1', 1, 5, '2026-01-01 12:00', 1.234)"""
+INSERT INTO tag (season, label, rank, hits, due, ratio) VALUES ('s', 'l1', 1, 5, '2026-01-01 12:00', 1.234)"""
 FIRST_KEYS = [(table, key) for table in SERIAL_TABLES for key in "12"]
 
 BEGIN_TRACKING = """SELECT gundb.track_table_with('product', sum => '{stock}', exclude => '{seen}'),
     gundb.track_table('line'), gundb.track_table_with('tag', sum => '{hits}')"""
+
+MONTHS = ("'2026-01-01'", "'2026-02-01'", "'2026-03-01'")
 
 # Literals for each kind of column. Most kinds are named as their type. A wider type has values that do not fit the
 # narrower one; -1 breaks a CHECK.
@@ -54,7 +56,8 @@ VALUES = {
     "jsonb": ("""'{"a":1.0}'""", "'[]'", "'null'", """'"x"'""", "NULL"),
     "code": tuple(f"'c{number}'" for number in range(16)),
     "position": tuple(str(number) for number in range(1, 7)),
-    "shop": ("'s'",),
+    "season": ("'s'",),
+    "month": MONTHS,
     "label": tuple(f"'l{number}'" for number in range(8)),
 }
 
@@ -100,7 +103,7 @@ COLUMNS: Columns = {
         Column("line", "weight", "real"),
         Column("line", "took", "interval(0)"),
         Column("line", "sizes", "numeric(8,1)[]"),
-        Column("tag", "shop", "shop", is_required=True, is_fixed=True),
+        Column("tag", "season", "season", is_required=True, is_fixed=True),
         Column("tag", "label", "label", is_required=True, is_fixed=True),
         Column("tag", "rank", "int"),
         Column("tag", "hits", "sum", is_fixed=True),

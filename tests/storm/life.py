@@ -59,6 +59,7 @@ ACTIONS = {
     "event_trigger": 5,
     "live": 6,
     "edge": 4,
+    "partitions": 20,
 }
 
 
@@ -112,7 +113,7 @@ def used_features(life: Life) -> set[str]:
 def draw_life(seed: int, features: Set[str]) -> Life:
     dice, without = Dice(str(seed)), FEATURES.keys() - features
     # Most of a life happens in one table, so that its writes and migrations meet.
-    tables = (*TABLES, *[dice.pick("table", TABLES)] * 3)
+    tables = (*TABLES, *["tag" if "partitions" in features else dice.pick("table", TABLES)] * 3)
     on_18 = dice.pick("on 18", ["abc", "abc", "a", "b", "c", "ab", "bc"]) if "postgresql_18" in features else ""
     plan = tuple(draw_migrations(dice.part("migrations"), tables, features))
     first_stage = len(features & set(migrations.BEFORE)) + dice.pick("first stage", [0, 0, 0, 1])

@@ -2,9 +2,9 @@
 
 from dataclasses import dataclass, replace
 
-from storm.application import TRIGGERS, Column, Columns
+from storm.application import MONTHS, TRIGGERS, Column, Columns
 from storm.dice import Dice
-from storm.writes import value
+from storm.writes import may_have_partitions, value
 
 WIDER = {
     "int": "bigint",
@@ -39,7 +39,7 @@ ADDITIONS = {
 }
 ALTERATIONS = ("change_default", "rename", "widen", "narrow", "time_zone", "drop", "add_again")
 # Migrations that a life has at most once: before the tables are tracked, early in the life, and at its end.
-BEFORE = ("nullable_sum", "checked_sum", "index_key")
+BEFORE = ("partitions", "nullable_sum", "checked_sum", "index_key")
 EARLY = ("trigger", "row_security")
 # Rows whose totals break the CHECK are pending until it goes.
 DROP_CHECK = "drop_check"
@@ -47,7 +47,7 @@ DROP_CHECK = "drop_check"
 SCRIPTS = {
     "nullable_sum": "ALTER TABLE tag ALTER hits DROP NOT NULL",
     "checked_sum": "ALTER TABLE product ADD CONSTRAINT shelf CHECK (stock BETWEEN 0 AND 22)",
-    "index_key": """ALTER TABLE tag DROP CONSTRAINT tag_pkey; CREATE UNIQUE INDEX tag_pkey ON tag (shop, label);
+    "index_key": """ALTER TABLE tag DROP CONSTRAINT tag_pkey; CREATE UNIQUE INDEX tag_pkey ON tag (season, label);
         ALTER TABLE tag REPLICA IDENTITY USING INDEX tag_pkey""",
     "trigger": TRIGGERS,
     "row_security": "ALTER TABLE tag ENABLE ROW LEVEL SECURITY; CREATE POLICY few ON tag USING (label > 'l4')",
@@ -72,12 +72,16 @@ class Script:
     sql: str = ""
     # The script that the user runs instead if gundb refuses a cast that computes.
     after_refusal: str = ""
+    # The script for the twins, if it is another.
+    for_twins: str = ""
 
 
 def script(migration: Migration, columns: Columns, site: str) -> Script:
     """Returns the script for a site with these columns. It is empty if no column fits."""
     if migration.kind in ADDITIONS:
         return addition(migration, columns, site)
+    if migration.kind == "partitions":
+        return partitioning(migration, columns, site)
     if migration.kind == "nullable_sum":
         columns = {**columns, "hits": replace(columns["hits"], kind="nullable sum")}
     if migration.kind in SCRIPTS:
@@ -88,6 +92,22 @@ def script(migration: Migration, columns: Columns, site: str) -> Script:
         fitting.sort(key=lambda first: not columns[first].is_migrated)
     fitting.sort(key=lambda first: columns[first].table != migration.table)
     return alteration(migration, columns, fitting[0], site) if fitting else Script(columns)
+
+
+def partitioning(migration: Migration, columns: Columns, site: str) -> Script:
+    """Makes months of the seasons of tags, and partitions the table as this site likes."""
+
+    def rebuild(clause: str, *bounds: tuple[str, str]) -> str:
+        partitions = "".join(f"CREATE TABLE tag_{name} PARTITION OF tag {values}; " for name, values in bounds)
+        return f"""ALTER TABLE tag ALTER season TYPE date USING {MONTHS[0]}; ALTER TABLE tag RENAME TO old;
+            CREATE TABLE tag (LIKE old INCLUDING DEFAULTS) {clause}; {partitions}INSERT INTO tag TABLE old;
+            DROP TABLE old; ALTER TABLE tag ADD PRIMARY KEY (season, label), ADD UNIQUE (season, rank)"""
+
+    january = ("p2026_01", f"FOR VALUES FROM ({MONTHS[0]}) TO ({MONTHS[1]})")
+    by_month = rebuild("PARTITION BY RANGE (season)", january, ("default", "DEFAULT"))
+    halves = [(half, f"FOR VALUES WITH (MODULUS 2, REMAINDER {half})") for half in "01"]
+    sql = migration.dice.pick(site, [*[by_month] * 3, rebuild("PARTITION BY HASH (season)", *halves), rebuild("")])
+    return Script({**columns, "season": replace(columns["season"], kind="month")}, sql, for_twins=rebuild(""))
 
 
 def fits(kind: str, column: Column) -> bool:
@@ -104,6 +124,8 @@ def fits(kind: str, column: Column) -> bool:
 def addition(migration: Migration, columns: Columns, site: str) -> Script:
     new, table, name = ADDITIONS[migration.kind], migration.table, f"x{migration.number}"
     sql = f"ALTER TABLE {table} ADD {name} {new.definition.format(of_site=ord(site))}"
+    if may_have_partitions(table, columns):
+        sql = sql.replace(" UNIQUE", f", ADD UNIQUE (season, {name})")
     if new.then:
         sql += f"; ALTER TABLE {table} ALTER {name} {new.then}"
     return Script({**columns, name: Column(table, name, new.kind, new.is_required, is_migrated=True)}, sql)

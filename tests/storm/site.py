@@ -71,7 +71,7 @@ class Site:
         for migration in migrations:
             if self.stage < migration.number <= stage:
                 plan = script(migration, self.columns, self.name)
-                self.app.ask(f"SET LOCAL search_path = twin, public; {plan.sql}")
+                self.app.ask(f"SET LOCAL search_path = twin, public; {plan.for_twins or plan.sql}")
                 try:
                     self.app.run(plan.sql)
                 except psycopg.Error as error:
@@ -100,6 +100,9 @@ class Site:
             for table, key in KEYS.items()
         ]
         return dict(self.app.ask(" UNION ALL ".join(tables), *[list(without)] * len(tables)))
+
+    def hides_rows(self) -> bool:
+        return bool(self.admin.ask("SELECT 1 FROM gundb.table_hidden"))
 
     def check_view(self, tables: Iterable[str]) -> dict[str, str]:
         """Returns the problem of each row that is not what its events give, by its table and key."""

@@ -39,6 +39,8 @@ def transact(site: Site, statements: Sequence[Statement], arrive: Callable[[], N
     kinds = {statement.kind for statement in statements}
     # The worker writes rows that wait as soon as it can, which the twins cannot follow.
     has_twin = is_alone and not kinds & UNTWINNED and not site.admin.ask("SELECT 1 FROM gundb.pending LIMIT 1")
+    # Twins would take rows in hidden ranges.
+    has_twin = has_twin and not site.hides_rows()
     # A later arrival would write the row anew from its events, and so hide that they are wrong.
     checked = {statement.table for statement in statements if statement.kind in HARD_TO_CAPTURE and has_twin}
     orders = site.admin.ask(ORDERS) if has_twin else None

@@ -11,10 +11,11 @@ from tempfile import TemporaryDirectory
 
 import psycopg
 
-from storm import application
+from storm import application, partitions
 from storm.application import TABLES
+from storm.dice import Dice
 from storm.edge import Edge
-from storm.judge import await_repeated_orders, judge
+from storm.judge import await_repeated_orders, exchange_all, judge
 from storm.life import SITES, Life, Step
 from storm.retention import Retention
 from storm.server import CRASH, Server, wait_until
@@ -94,6 +95,10 @@ class World:
             self.retention.retire_relay()
         if any(step.action == "forget" for step in self.life.steps):
             await_repeated_orders(list(self.sites.values()))
+        if any(site.hides_rows() for site in self.sites.values()):
+            exchange_all(list(self.sites.values()))
+        for site in self.sites.values():
+            partitions.show_all(site, Dice(site.name))
         judge(list(self.sites.values()), self.equipment.patience, with_self_check=self.life.has_retention)
         if self.life.has_retention:
             self.retention.check()
@@ -138,6 +143,9 @@ class World:
                 site.migrate(self.life.migrations, step.stage)
             case "vacuum_full":
                 site.app.run(f"VACUUM FULL {table}")
+            case "partitions":
+                # Only PostgreSQL 15 has pg_partman, and any site may be made from another's dump.
+                partitions.change(site, dice, may_use_partman=not self.life.on_18)
             case "track_again":
                 site.app.run(f"SELECT gundb.track_table('{table}')")
             case "toggle_sum":

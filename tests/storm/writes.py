@@ -31,7 +31,7 @@ ONLY_FOR = {"shift": "line", "copy": "tag"}
 UNTWINNED = {"arrive", "revert"}
 
 # A column of each table by which a parent table can rewrite it, and a column of its key.
-REWRITTEN = {"product": ("edits", "id"), "line": ("pos", "id"), "tag": ("hits", "shop")}
+REWRITTEN = {"product": ("edits", "id"), "line": ("pos", "id"), "tag": ("hits", "season")}
 
 
 @dataclass(frozen=True)
@@ -105,6 +105,8 @@ def command(statement: Statement, columns: Columns) -> str:
             action = dice.pick("action", [f"UPDATE SET {assignments(mine, dice)}", "DELETE"])
             actions = f"WHEN MATCHED THEN {action} WHEN NOT MATCHED THEN INSERT {new_row(mine, dice)}"
             return f"MERGE INTO {table} USING (SELECT) s ON {row} {actions}"
+        case "rekey" if may_have_partitions(table, columns):
+            return f"UPDATE tag SET season = {value(mine['season'], dice)} WHERE {row}"
         case "rekey":
             key = f"label = {value(mine['label'], dice)}" if table == "tag" else "id = -id"
             return f"UPDATE {table} SET {key} WHERE {row}"
@@ -123,6 +125,8 @@ def command(statement: Statement, columns: Columns) -> str:
             events = f"SELECT e FROM tracked.{table} e WHERE type <> 'gundb.Forgotten' ORDER BY hlc DESC"
             event = f"({events} OFFSET {dice.below('age', 4)} LIMIT 1) s"
             return f"SELECT concat_ws(' ', (e).type, (e).key, (e).data), gundb.revert(e) FROM {event}"
+        case "ddl" if may_have_partitions(table, columns):
+            return "ALTER TABLE tag ALTER hits SET STATISTICS 10"
         case "ddl":
             return dice.pick(
                 "ddl", [f"CLUSTER {table} USING {table}_pkey", f"ALTER TABLE {table} SET (fillfactor = 90)"]
@@ -136,6 +140,10 @@ def command(statement: Statement, columns: Columns) -> str:
         "repeatable_read": "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ",
         "money": f"SET LOCAL lc_monetary = '{GERMAN}'",
     }[statement.kind]
+
+
+def may_have_partitions(table: str, columns: Columns) -> bool:
+    return table == "tag" and columns["season"].kind == "month"
 
 
 def some_key(table: str, dice: Dice) -> str:
@@ -161,7 +169,7 @@ def new_row(columns: Columns, dice: Dice) -> str:
 
 def assignments(columns: Columns, dice: Dice) -> str:
     """Returns the SET list of one or two columns. Those that migrations have touched are the likeliest."""
-    free = dice.shuffled("columns", (first for first in columns if first not in ("shop", "label")))
+    free = dice.shuffled("columns", (first for first in columns if first not in ("season", "label")))
     if dice.chance("migrated", 40):
         free.sort(key=lambda first: not columns[first].is_migrated)
 
