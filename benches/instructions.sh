@@ -2,7 +2,7 @@
 # Instructions per operation of gundb and its rivals on PostgreSQL 15, counted by callgrind. Other load on the machine
 # does not change them. `make bench NAME=instructions` builds a release and calls this.
 #
-#   instructions.sh [ROW ...]   insert view daily update bulk read query · arrive live relay · released
+#   instructions.sh [ROW ...]   insert view daily update bulk read query · arrive live relay · partitions released
 #
 #   BENCH_BEFORE=FILE           the results.tsv of a build without signatures, as a further rival
 #   BENCH_RELEASED=DIRECTORY    for the row released: a checkout of 0.4.0, after its `make bench-queries`
@@ -13,7 +13,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-readonly all_rows='insert view daily update bulk read query arrive live relay'
+readonly all_rows='insert view daily update bulk read query arrive live relay partitions'
 rows=" ${*:-$all_rows} "
 for row in $rows; do
     [[ " $all_rows released " == *" $row "* ]] || { sed -n '5s/^# *//p' "$0" >&2; exit 2; }
@@ -94,9 +94,10 @@ SQL
 # --- counting ---------------------------------------------------------------------------------------------------------
 
 # Work that is due by the clock, about once a second, is not counted: reports, the peer's status, the worker's chores,
-# sealed bundles and old epochs. callgrind slows the server down so much that it would outweigh the events.
+# sealed bundles, old epochs, and a writer's look at constraints and filters. callgrind slows the server down so much
+# that it would outweigh the events.
 readonly uncounted=('*::reports::if_possible' '*::update_peer_status' '*::chore::chore' '*::courier::open_kept'
-    '*::log::epoch::pack')
+    '*::log::epoch::pack' '*::first::amend' '*::reach::is_cut_off')
 
 # Restarts the server under callgrind.
 restart_counted() {
@@ -480,9 +481,50 @@ released_view() {
     PGDATABASE=updated count_tickets k-ticket
 }
 
-if wants released; then released_view; fi
+# --- 100 partitions beside a plain table ------------------------------------------------------------------------------
+
+# pack NAME: keeps the new events of the database "author" as bundles in a table of this site.
+pack() {
+    prepare -c "CREATE TABLE $1 (bundle bytea)"
+    sql -d author -c "COPY (SELECT gundb.export_bundle(since => (SELECT clock FROM packed))) TO STDOUT" \
+        -c 'UPDATE packed SET clock = gundb.site_clock()' | prepare -c "COPY $1 FROM STDIN"
+}
+
+partitions() {
+    local table round added import='SELECT gundb.import_bundle(bundle) FROM'
+    local track="SELECT gundb.track_table('whole'), gundb.track_table('split')"
+    start
+    create_database author
+    create_database one
+    local -x PGDATABASE=one
+    prepare -d author -c "SELECT bench.make_products('whole', 5000), bench.make_products('split', 5000)" -c "$track" \
+        -c 'CREATE TABLE packed AS SELECT NULL::gundb.clock AS clock'
+    pack first_rows
+    prepare -c "$import first_rows" -c "SELECT bench.make_products('whole', 0), bench.make_products('whole_untracked', 5000)" \
+        -c "SELECT bench.make_partitioned('split', 'whole'), bench.make_partitioned('split_untracked', 'whole')"
+    await one "to_regclass('tracked.split') IS NOT NULL AND NOT EXISTS (SELECT FROM gundb.staged)"
+    prepare -c "$track" -c 'INSERT INTO split_untracked TABLE whole' -c 'VACUUM ANALYZE'
+    for table in whole split; do
+        for round in 1 2; do
+            prepare -d author -c "DO \$\$ BEGIN FOR i IN 1 .. $((2 * n)) LOOP
+                UPDATE $table $change = 1 + (i * 7919 + $round) % 5000; COMMIT; END LOOP; END \$\$"
+            pack "${table}_backlog_$round"
+        done
+    done
+    restart_counted
+    for table in whole split; do
+        count_once "k-spread-$table" $((2 * n)) "$import ${table}_backlog_1" "$import ${table}_backlog_2"
+        count "k-$table-tracked" "UPDATE $table $change = 1 + :id % 5000;"
+        count "k-$table-untracked" "UPDATE ${table}_untracked $change = 1 + :id % 5000;"
+        added=$(tail -n 2 "$out/results.tsv" | awk 'NR == 1 { tracked = $3 } NR == 2 { print tracked - $3 }')
+        printf 'k-own-%s\t1\t%s\n' "$table" "$added" | tee -a "$out/results.tsv" >&2
+    done
+}
+
 if wants insert view daily update bulk read query; then one_site; fi
 if wants arrive live; then two_sites; fi
 if wants relay; then three_sites; fi
+if wants partitions; then partitions; fi
+if wants released; then released_view; fi
 python3 "$here/report.py" /dev/null "$out/results.tsv" <(sed 's/^/before-/' "${BENCH_BEFORE:-/dev/null}") |
     tee "$out/report.md"

@@ -18,6 +18,17 @@ BEGIN
 END
 $$;
 
+-- An empty table like one of products, in 100 partitions.
+CREATE FUNCTION bench.make_partitioned(name text, model regclass) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+    EXECUTE format('CREATE TABLE %I (LIKE %s INCLUDING ALL) PARTITION BY RANGE (id)', name, model);
+    FOR n IN 0 .. 99 LOOP
+        EXECUTE format('CREATE TABLE %I PARTITION OF %I FOR VALUES FROM (%s) TO (%3$s + 50) WITH (fillfactor = 80)',
+                       name || n, name, 1 + 50 * n);
+    END LOOP;
+END
+$$;
+
 -- The audit trigger: it stores the old and the new row as jsonb.
 CREATE FUNCTION bench.audit(audited regclass) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN

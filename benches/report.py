@@ -157,6 +157,8 @@ ROWS = [
             ("… with a home", "update-home", "update-tracked", "without options", 0.87),
             ("… of a series", "count-series", "count-tracked", "without options", 0.87),
             ("an arriving insert with interleaved keys", "arrive-interleaved", "arrive-blocks", "blocks", 0.91),
+            ("gundb's part of an UPDATE, 100 partitions", "own-split", "own-whole", "no partitions", 0.833),
+            ("an arriving row, 100 partitions", "spread-split", "spread-whole", "no partitions", 0.833),
             ("an arriving row", "arrive-gundb", "arrive-native", "logical replication", 0.88),
             ("… in one large transaction", "arrive-bulk-gundb", "arrive-bulk-native", "logical replication", 0.78),
             ("a row of read(), 8 lanes", "read-8", "read-plain", "ordered SELECT", 0.6),
