@@ -26,7 +26,7 @@ use crate::admin::object_access;
 use crate::catalog;
 use crate::error::{Error, Result, state};
 use crate::migration::record;
-use crate::pg::boundary::{self, try_pg};
+use crate::pg::boundary;
 use crate::pg::executor::elements;
 use crate::pg::parser::{self, Statement};
 use crate::replication::session;
@@ -47,13 +47,6 @@ unsafe extern "C-unwind" {
         destination: *mut pg_sys::DestReceiver,
         completion: *mut pg_sys::QueryCompletion,
     );
-    fn RangeVarGetRelidExtended(
-        relation: *const pg_sys::RangeVar,
-        lock: pg_sys::LOCKMODE,
-        flags: u32,
-        callback: pg_sys::RangeVarGetRelidCallback,
-        callback_arg: *mut core::ffi::c_void,
-    ) -> Oid;
 }
 
 static mut PREVIOUS: pg_sys::ProcessUtility_hook_type = None;
@@ -150,11 +143,9 @@ unsafe fn altered(node: *const pg_sys::Node) -> Result<()> {
             (alter.relation, any(alter, &ENABLES_TRIGGERS), disables_one, any(alter, &RESHAPES), forces)
         }
     };
-    const MISSING_OK: u32 = pg_sys::RVROption::RVR_MISSING_OK;
-    let table = try_pg(|| unsafe {
-        RangeVarGetRelidExtended(relation, pg_sys::NoLock as i32, MISSING_OK, None, core::ptr::null_mut())
-    })?;
-    if table == Oid::INVALID || catalog::find_extension()?.is_none() {
+    // SAFETY: as above.
+    let Some(table) = (unsafe { parser::relation(relation)? }) else { return Ok(()) };
+    if catalog::find_extension()?.is_none() {
         return Ok(());
     }
     if disables_one {
@@ -292,10 +283,9 @@ unsafe fn commits_prepared(node: *const pg_sys::Node) -> bool {
 /// Refuses a rule on a view's table, because it would silently replace the writes of maintenance.
 unsafe fn ruled(node: *const pg_sys::Node) -> Result<()> {
     // SAFETY: a statement that has just run.
-    let relation = unsafe { (*node.cast::<pg_sys::RuleStmt>()).relation };
-    let table = try_pg(|| unsafe {
-        RangeVarGetRelidExtended(relation, pg_sys::NoLock as i32, 0, None, core::ptr::null_mut())
-    })?;
+    let Some(table) = (unsafe { parser::relation((*node.cast::<pg_sys::RuleStmt>()).relation)? }) else {
+        return Ok(());
+    };
     if catalog::find_extension()?.is_none() || !is_view(table)? {
         return Ok(());
     }

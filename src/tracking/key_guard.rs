@@ -8,9 +8,9 @@
 use crate::catalog;
 use crate::error::{Error, Result, state};
 use crate::pg::executor::elements;
+use crate::pg::parser;
 use crate::pg::relation::{find_key, find_primary_key};
 use crate::tracking::declarations::own_sites;
-use crate::tracking::statement;
 use crate::tracking::table::{self, Tracked};
 use pgrx::pg_sys::{self, Oid};
 use std::rc::Rc;
@@ -55,8 +55,7 @@ pub unsafe fn refuse_drop(node: *const pg_sys::Node) -> Result<()> {
             return Ok(());
         }
         for name in elements((*statement).objects) {
-            let Some(index) = statement::relation(pg_sys::makeRangeVarFromNameList(name.cast::<pg_sys::List>()))?
-            else {
+            let Some(index) = parser::relation(pg_sys::makeRangeVarFromNameList(name.cast::<pg_sys::List>()))? else {
                 continue;
             };
             let table = pg_sys::IndexGetRelation(index, true);

@@ -3,8 +3,8 @@
 //! Unsafe: parse nodes.
 
 use crate::error::Result;
-use crate::pg::boundary::try_pg;
 use crate::pg::executor::elements;
+use crate::pg::parser::relation;
 use crate::pg::partition;
 use pgrx::pg_sys::{self, NodeTag, Oid};
 use std::ffi::CStr;
@@ -208,28 +208,4 @@ unsafe fn is_cast_of(mut node: *const pg_sys::Node, column: &CStr) -> bool {
             || (*node).type_ == NodeTag::T_ColumnRef
                 && elements((*node.cast::<pg_sys::ColumnRef>()).fields).last().is_some_and(is_column)
     }
-}
-
-/// Returns the relation of a name, if it exists. Takes no lock.
-///
-/// # Safety
-/// `name` is a node of the parser's making, or null.
-pub unsafe fn relation(name: *const pg_sys::RangeVar) -> Result<Option<Oid>> {
-    unsafe extern "C-unwind" {
-        fn RangeVarGetRelidExtended(
-            relation: *const pg_sys::RangeVar,
-            lock: pg_sys::LOCKMODE,
-            flags: u32,
-            callback: pg_sys::RangeVarGetRelidCallback,
-            callback_arg: *mut core::ffi::c_void,
-        ) -> Oid;
-    }
-    if name.is_null() {
-        return Ok(None);
-    }
-    const MISSING_OK: u32 = pg_sys::RVROption::RVR_MISSING_OK;
-    let (lock, none) = (pg_sys::NoLock as i32, core::ptr::null_mut());
-    // SAFETY: the statement's own node.
-    let table = try_pg(|| unsafe { RangeVarGetRelidExtended(name, lock, MISSING_OK, None, none) })?;
-    Ok((table != Oid::INVALID).then_some(table))
 }

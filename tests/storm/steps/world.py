@@ -17,10 +17,12 @@ from storm.site import Dump, Record, Site
 from storm.verdict import Finding, Verdict
 
 ACTS = 20
-ACTIONS = {"write": 10, "migrate": 6, "carry": 6, "kill": 1, "hold": 1}
+ACTIONS = {"write": 10, "migrate": 6, "carry": 6, "kill": 1, "hold": 1, "repartition": 2}
 EMPTY = Dump("CREATE EXTENSION gundb; SELECT gundb.grant_admin('app'); GRANT ALL ON SCHEMA public TO app", 0, {})
+ITEM = "CREATE TABLE item (id int PRIMARY KEY, n int NOT NULL DEFAULT 0, sold int NOT NULL DEFAULT 0)"
+PARTITIONS = """CREATE TABLE low PARTITION OF item FOR VALUES FROM (0) TO ({0});
+CREATE TABLE high PARTITION OF item FOR VALUES FROM ({0}) TO (MAXVALUE)"""
 TABLES = """
-CREATE TABLE item (id int PRIMARY KEY, n int NOT NULL DEFAULT 0, sold int NOT NULL DEFAULT 0);
 CREATE TABLE runs (step int); CREATE TABLE schema_migrations (version int PRIMARY KEY);
 INSERT INTO item VALUES (0);
 SELECT FROM gundb.track_schema(skip => '{runs}', strict => true, options => '{"item": {"sum": ["sold"]}}')"""
@@ -38,7 +40,8 @@ CHANGES = [
 ]
 COLUMNS = "SELECT attname FROM pg_attribute WHERE attrelid = 'item'::regclass AND attname ~ '^c[0-9]' ORDER BY attnum"
 OBJECTS = """SELECT concat_ws(' ', relname, attname, atttypid) FROM pg_class c JOIN pg_attribute ON attrelid = c.oid
-              WHERE relnamespace = 'public'::regnamespace AND attnum > 0 AND NOT attisdropped"""
+              WHERE relnamespace = 'public'::regnamespace AND attnum > 0 AND NOT attisdropped
+                AND NOT relispartition"""
 OWN = "SELECT concat_ws(' ', state, problem) FROM gundb.schema_status WHERE is_local"
 KILL = """SELECT pg_terminate_backend(pid) FROM pg_stat_activity
            WHERE datname = current_database() AND backend_type = 'gundb migration' AND wait_event = 'advisory'"""
@@ -59,9 +62,11 @@ class World:
         self.starts = {"a": 0}
         self.backup: tuple[Dump, str] | None = None
         self.sold = 0
+        self.is_partitioned = self.dice.chance("partitions", 40)
 
     def run(self) -> None:
-        self.create("a").app.run(TABLES)
+        item = f"{ITEM} PARTITION BY RANGE (id); {PARTITIONS.format(3)}" if self.is_partitioned else ITEM
+        self.create("a").app.run(f"{item}; {TABLES}")
         acts = [(self.dice.weighted(at, ACTIONS), self.dice.part(at)) for at in range(ACTS)]
         if self.dice.chance("restore", 50):
             acts.insert(14, ("restore", self.dice))
@@ -135,6 +140,13 @@ class World:
             raise Finding(Verdict.STUCK, f"the step does not begin: {site.admin.ask(OWN)}")
         site.admin.run("SELECT pg_advisory_unlock_all() -- after a kill")
         self.counts["kills"] += 1
+
+    def repartition(self, site: Site, dice: Dice) -> None:
+        """Hides all rows at one site, and brings them back in other partitions."""
+        if self.is_partitioned:
+            new = PARTITIONS.format(1 + dice.below("bound", 8))
+            site.app.run(f"SET LOCAL gundb.share_ddl = off; LOCK item; DROP TABLE low, high; {new}")
+            self.counts["changes of partitions"] += 1
 
     def hold(self, site: Site, _: Dice) -> None:
         if site.name != "a":

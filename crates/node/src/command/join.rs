@@ -73,7 +73,7 @@ impl Join {
         let mut said =
             outcome.map_or_else(|| "its request goes with the next exchange".to_owned(), |outcome| outcome.said);
         if let Some(url) = context.url().filter(|_| self.owner.is_some() && has_exchanged) {
-            said = format!("{said}; {}", self.take_schema(context, url, &request)?);
+            said = self.take_schema(context, url, &request)?;
         }
         let document = json!({ "name": name, "peer": inviter_name, "done": said });
         context.out.tell(document, format!("{name} joins {inviter_name}: {said}"))
@@ -110,8 +110,9 @@ impl Join {
     /// Waits for the tables, and asks for the keys of their sequences. Returns a line about them.
     fn take_schema(&self, context: &Context, url: &str, request: &Request<'_>) -> Result<String> {
         let connection = Connection::dial(url, None)?;
-        let said = schema::await_tables(context, &connection, self.timeout())?;
-        self.exchange(&connection, url, request)?;
+        let tables = schema::await_tables(context, &connection, self.timeout())?;
+        let said =
+            self.exchange(&connection, url, request)?.map_or(tables.clone(), |last| format!("{tables}; {}", last.said));
         let is_live = request.address().is_some_and(|address| address.starts_with("postgres"));
         schema::await_keys(context, &connection, if is_live { self.timeout() } else { Duration::ZERO }).map(|()| said)
     }
