@@ -4,7 +4,7 @@ use crate::catalog::schema_facts::IS_OF_APPLICATION;
 use crate::catalog::tracked_schemas::{IS_PLAIN_TABLE, select};
 use crate::catalog::{is_tracked, quote_literal};
 use crate::error::Result;
-use crate::pg::guc::GucGuard;
+use crate::pg::guc::{GucGuard, ReplicaRole};
 use crate::pg::spi::{self, Mode, arg, as_table_owner};
 use pgrx::pg_sys::Oid;
 use std::collections::BTreeMap;
@@ -37,7 +37,7 @@ pub fn migration_lists() -> Result<BTreeMap<String, String>> {
     Ok(lists)
 }
 
-/// Gives the lists that this site has these rows, with the caller's rights. A list may refer to one before it.
+/// Gives the lists that this site has these rows, with the caller's rights.
 pub fn replace_migration_lists(lists: &BTreeMap<String, String>) -> Result<()> {
     let sequences = "SELECT format('SELECT setval(%L, max(%I)) FROM %s', s, a.attname, $1)
                        FROM pg_attribute a, pg_get_serial_sequence($1, a.attname) s
@@ -45,7 +45,7 @@ pub fn replace_migration_lists(lists: &BTreeMap<String, String>) -> Result<()> {
     let mut statements = Vec::new();
     for (name, rows) in lists {
         for label in select("SELECT to_regclass($1)::text", &[arg::text(name)], |row| row.text(1))? {
-            statements.insert(0, format!("DELETE FROM {label}"));
+            statements.push(format!("DELETE FROM {label}"));
             statements.push(format!(
                 "INSERT INTO {label} OVERRIDING SYSTEM VALUE SELECT * FROM jsonb_populate_recordset(NULL::{label}, {})",
                 quote_literal(rows)
@@ -53,5 +53,7 @@ pub fn replace_migration_lists(lists: &BTreeMap<String, String>) -> Result<()> {
             statements.extend(select(sequences, &[arg::text(&label)], |row| row.text(1))?);
         }
     }
+    // As for other rows that arrive: a foreign key may lead to a table that has yet to get its rows.
+    let _replica = ReplicaRole::assume();
     spi::connect(|spi| statements.iter().try_for_each(|statement| spi.run_once(statement, Mode::Write).map(drop)))
 }

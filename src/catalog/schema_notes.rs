@@ -68,6 +68,9 @@ pub struct SchemaProgress {
     /// Number of the last step that the site had when it began to follow.
     pub start: u32,
     pub stage: SchemaStage,
+    /// Statements of the dump that have yet to run.
+    #[serde(default)]
+    pub afterwards: Vec<String>,
     /// The last statements that were left out, each with the reason.
     pub skipped: Vec<String>,
 }

@@ -1,4 +1,4 @@
-//! `migrate`, `publish_schema`, and the step that a transaction appends when it commits.
+//! `migrate`, and the step that a transaction appends when it commits.
 //!
 //! Must hold: entries are appended under one lock, which lasts until the commit. So steps are numbered in commit order.
 
@@ -8,7 +8,6 @@ use crate::migration::entries::Body;
 use crate::migration::plan::{Plan, starting_at};
 use crate::migration::role::{self, Role};
 use crate::migration::script::{self, Runner};
-use crate::pg::call::ret;
 use crate::pg::{boundary, spi, wal};
 use crate::sql_function;
 use crate::state::step::{Draft, Part, ShapedTable};
@@ -37,47 +36,8 @@ sql_function! {
     }
 }
 
-sql_function! {
-    /// `publish_schema(dump, step)`
-    fn gundb_publish_schema(call) {
-        let plan = lock_as_author("publish a dump")?;
-        require_all_steps(&plan)?;
-        if u32::try_from(call.required(call.int4(1), "step")?) != Ok(plan.position().number) {
-            return Err(Error::new(state::SERIALIZATION, "a step was made since the dump began").hint("Dump again.").into());
-        }
-        let parts = vec![script::parse(call.required(call.text(0), "dump")?)?];
-        let body = Body { parts, lists: catalog::migration_lists()? };
-        warn_of_local_rows()?;
-        let new = (plan.position(), hash(&catalog::to_json(&body)?));
-        if plan.steps(plan.role.own).dump(u32::MAX).is_some_and(|last| (last.position(), last.head.body) == new) {
-            return Ok(ret::bool(false));
-        }
-        let tables = catalog::shapes()?.into_keys().map(|name| (name, TableChange::default())).collect();
-        starting_at(plan.entries.append(Kind::Dump, plan.position(), tables, &body)?).write()?;
-        Ok(ret::bool(true))
-    }
-}
-
-/// Names the tables with rows that a new site does not get, except the sessions and queues of frameworks.
-fn warn_of_local_rows() -> Result<()> {
-    let mut names = Vec::new();
-    for table in catalog::shaped_tables()? {
-        let is_local = !catalog::is_tracked(table.oid)?
-            && catalog::schema_table(table.oid)?.is_some_and(|it| it.why_local.is_none());
-        if is_local && catalog::may_own(table.oid)? && !catalog::is_empty(table.oid)? {
-            names.push(table.name);
-        }
-    }
-    let message =
-        format!("these tables are not tracked, so a new site gets them without their rows: {}", names.join(", "));
-    if names.is_empty() {
-        Ok(())
-    } else {
-        boundary::warning_with_hint(message, "Track those that the application needs.")
-    }
-}
-
-fn lock_as_author(what: &str) -> Result<Plan> {
+/// Raises an error unless the caller may append an entry.
+pub fn lock_as_author(what: &str) -> Result<Plan> {
     if script::running().is_some() {
         return Err(Error::new(state::WRONG_STATE, format!("cannot {what} within a script")).into());
     }
@@ -143,7 +103,7 @@ fn replace(plan: &Plan, number: i32, part: Part) -> Result<()> {
     let step = step.ok_or_else(|| Error::new(state::UNDEFINED_OBJECT, format!("step {number} does not exist")))?;
     let rivals = steps().filter(|other| other.head.after == step.head.after && other.id != step.id);
     let kind = Kind::Replacement { of: step.id, supersedes: rivals.map(|other| other.id).collect() };
-    let body = Body { parts: vec![part], lists: Body::of(step)?.lists };
+    let body = Body { parts: vec![part], ..Body::of(step)? };
     plan.entries.append(kind, step.head.after, step.head.tables.clone(), &body).map(drop)
 }
 
@@ -196,7 +156,6 @@ fn append_step(Draft { parts, before, .. }: Draft) -> Result<()> {
     role::lock()?;
     let mut lists = catalog::migration_lists()?;
     let sent = SentLists(hash(&catalog::to_json(&lists)?));
-    // They travel together, since one may refer to another.
     if SentLists::read()?.as_ref() == Some(&sent) {
         lists.clear();
     }
@@ -206,7 +165,13 @@ fn append_step(Draft { parts, before, .. }: Draft) -> Result<()> {
     let plan = Plan::read()?;
     require_all_steps(&plan)?;
     let tables = before.map(changes_since).transpose()?.unwrap_or_default();
-    starting_at(plan.entries.append(Kind::Step, plan.position(), tables, &Body { parts, lists })?).write()?;
+    starting_at(plan.entries.append(
+        Kind::Step,
+        plan.position(),
+        tables,
+        &Body { parts, lists, afterwards: Vec::new() },
+    )?)
+    .write()?;
     sent.write()
 }
 

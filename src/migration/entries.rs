@@ -22,6 +22,9 @@ pub struct Body {
     pub parts: Vec<Part>,
     /// All rows of the frameworks' lists of migrations as JSON, by table, if any has changed.
     pub lists: BTreeMap<String, String>,
+    /// Statements of a dump that run once its tables have joined.
+    #[serde(default)]
+    pub afterwards: Vec<String>,
 }
 
 impl Body {

@@ -34,22 +34,25 @@ impl Attempt {
     /// Runs an entry, and notes that it has run.
     pub fn run(&mut self, job: &Job, entry: &Entry) -> Result<()> {
         let is_dump = entry.head.kind == Kind::Dump;
-        self.run_body(entry, is_dump).inspect_err(|failure| self.note(failure))?;
+        let afterwards = self.run_body(entry, is_dump).inspect_err(|failure| self.note(failure))?;
         let before = confirm(job)?.progress;
         let progress = match before {
-            _ if is_dump => SchemaProgress { stage: SchemaStage::Loaded, ..starting_at(entry.position()) },
+            _ if is_dump => SchemaProgress { stage: SchemaStage::Loaded, afterwards, ..starting_at(entry.position()) },
             Some(before) if before.stage == SchemaStage::Loaded => before,
             before => SchemaProgress { stage: SchemaStage::Untracked, ..before.unwrap_or_default() },
         };
         self.store(SchemaProgress { position: entry.position(), ..progress })
     }
 
-    /// Tracks the tables that entries have created. After a dump, also fills its materialized views.
+    /// Tracks the tables that entries have created. After a dump, also gives them their options, and fills materialized views.
     pub fn track(&mut self, job: &Job) -> Result<()> {
         track_schemas().inspect_err(|failure| self.note(failure))?;
-        if SchemaProgress::read()?.is_some_and(|progress| progress.stage == SchemaStage::Loaded) {
-            for view in catalog::empty_materialized_views()? {
-                self.run_or_skip(&format!("REFRESH MATERIALIZED VIEW {view}"), |sqlstate| !is_passing(sqlstate))?;
+        if let Some(loaded) = SchemaProgress::read()?.filter(|progress| progress.stage == SchemaStage::Loaded) {
+            let views = catalog::empty_materialized_views()?.into_iter();
+            for statement in
+                loaded.afterwards.into_iter().chain(views.map(|view| format!("REFRESH MATERIALIZED VIEW {view}")))
+            {
+                self.run_or_skip(&statement, |sqlstate| !is_passing(sqlstate))?;
             }
         }
         let plan = confirm(job)?;
@@ -57,7 +60,11 @@ impl Attempt {
             Following::delete()?;
             transaction::with(|t| t.peers_changed = true);
         }
-        self.store(SchemaProgress { stage: SchemaStage::Tracked, ..plan.progress.unwrap_or_default() })
+        self.store(SchemaProgress {
+            stage: SchemaStage::Tracked,
+            afterwards: Vec::new(),
+            ..plan.progress.unwrap_or_default()
+        })
     }
 
     /// Returns the note about a transaction of this attempt that has failed.
@@ -72,8 +79,9 @@ impl Attempt {
         self.message = self.message.take().or_else(|| quotable(failure));
     }
 
-    fn run_body(&mut self, entry: &Entry, is_dump: bool) -> Result<()> {
-        let Body { parts, lists } = Body::of(entry)?;
+    /// Returns the statements that are left for later.
+    fn run_body(&mut self, entry: &Entry, is_dump: bool) -> Result<Vec<String>> {
+        let Body { parts, lists, afterwards } = Body::of(entry)?;
         let total: usize = parts.iter().map(|part| part.statements.len()).sum();
         for part in &parts {
             script::run(part, Runner::Follower, |text| {
@@ -89,7 +97,7 @@ impl Attempt {
             })?;
         }
         self.statement = None;
-        catalog::replace_migration_lists(&lists)
+        catalog::replace_migration_lists(&lists).map(|()| afterwards)
     }
 
     fn run_statement(&mut self, text: &str, statement: Statement, is_dump: bool) -> Result<()> {

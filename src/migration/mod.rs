@@ -10,13 +10,15 @@
 //! | `script` | splitting SQL, and running it |
 //! | `role` | whether this site is the author or a follower |
 //! | `plan` | the next duty of this site |
-//! | `author` | `migrate`, `publish_schema`, and the step at a commit |
+//! | `author` | `migrate`, and the step at a commit |
+//! | `dump` | `publish_schema` |
 //! | `record` | the DDL of clients |
 //! | `follow` | `follow_schema` |
 //! | `job` | the transactions of the process that runs steps |
 //! | `status`, `health` | the state of each site, and its problems |
 
 pub mod author;
+mod dump;
 mod entries;
 pub mod follow;
 pub mod health;

@@ -165,7 +165,8 @@ fn look(ended: Option<StepFailure>, is_running: bool) -> Result<Look> {
     }
     let is_lifted = update_mark(&plan, &duty, mark)?;
     let is_fresh = mark.and_then(|it| it.blocks_since_ms).is_some_and(|ms| ms.abs_diff(run::now_ms()) < ARRIVING_MS);
-    let may_start = !is_lifted && !(is_fresh && are_entries_coming()?);
+    let is_arriving = is_fresh && are_entries_coming()?;
+    let may_start = !is_lifted && !is_arriving;
     let report = Report::of(&plan, &duty)?;
     // A copy must not write in the name of its original.
     let is_final = !is_running && !is_lifted && standing()? == Standing::Settled;

@@ -8,19 +8,20 @@ use crate::trust::{dump, restore, until_says};
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres, Session, Stop};
 
-const SCHEMA: &str = "
+const SCHEMA: &str = r#"
     SELECT gundb.set_site_name('hub'), gundb.create_stream('moves');
     CREATE ROLE app LOGIN; CREATE ROLE reader; GRANT ALL ON SCHEMA public TO app; SELECT gundb.grant_admin('app');
     SET ROLE app;
     CREATE TABLE product (id serial PRIMARY KEY, title text UNIQUE, price int);
-    CREATE TABLE django_migrations (id serial PRIMARY KEY, name text);
+    CREATE TABLE django_migrations (id serial PRIMARY KEY, name text, product int DEFAULT 1 REFERENCES product);
     CREATE TABLE runs (step text);
     INSERT INTO product (title, price) VALUES ('lamp', 40); INSERT INTO django_migrations (name) VALUES ('first');
     CREATE MATERIALIZED VIEW total AS SELECT sum(price) FROM product;
     GRANT SELECT ON product TO reader, pg_monitor;
-    SELECT gundb.track_schema(skip => '{runs}');
+    SELECT gundb.track_schema(skip => '{runs}',
+        options => '{"*": {"history": "%_events"}, "product": {"check": {"priced": "SELECT FROM product WHERE price < 0"}}}');
     ALTER TABLE product RENAME title TO name;
-    RESET ROLE";
+    RESET ROLE"#;
 const HEALTH: &str = "SELECT status, ' ', message FROM gundb.check_health('migrations')";
 const RUNS: &str = "SELECT coalesce(string_agg(step, ' '), '') FROM runs";
 const MIGRATOR: &str = "FROM pg_stat_activity WHERE backend_type = 'gundb migration'";
@@ -105,6 +106,7 @@ async fn follower_that_was_cut_off_runs_each_step_among_its_events() {
     assert_eq!(north.value("SELECT concat(name, sum) FROM django_migrations, total").await, "first40");
     has(north.rows(HEALTH).await.concat().concat(), "role \"reader\" does not exist");
     assert_eq!(north.value("SELECT has_table_privilege('pg_monitor', 'product', 'SELECT')").await, "t");
+    has(north.value("SELECT gundb.table_options('product') FROM tracked.product_events").await, "priced");
     assert_eq!(north.refusal("CREATE INDEX ON product (price)").await, "55000");
     north.run("CREATE TABLE IF NOT EXISTS product (); CREATE TEMP TABLE scratch ()").await;
 
@@ -197,7 +199,7 @@ async fn script_has_only_the_rights_of_the_owner_and_needs_the_signature() {
          CREATE FUNCTION tell() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO public.runs VALUES (current_user); RETURN NULL; END';
          CREATE CONSTRAINT TRIGGER tell AFTER INSERT ON django_migrations INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION tell();
          CREATE CONSTRAINT TRIGGER tell AFTER UPDATE ON product INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION tell();
-         ALTER TABLE product ENABLE REPLICA TRIGGER tell",
+         ALTER TABLE product ENABLE REPLICA TRIGGER tell; ALTER TABLE django_migrations ENABLE ALWAYS TRIGGER tell",
     )
     .await;
     hub.run("UPDATE product SET price = 41").await;
