@@ -44,7 +44,7 @@ impl Attempt {
         self.store(SchemaProgress { position: entry.position(), ..progress })
     }
 
-    /// Tracks the tables that entries have created. After a dump, also gives them their options, and fills materialized views.
+    /// Tracks the tables that entries have created. After a dump, also sets options and fills materialized views.
     pub fn track(&mut self, job: &Job) -> Result<()> {
         track_schemas().inspect_err(|failure| self.note(failure))?;
         if let Some(loaded) = SchemaProgress::read()?.filter(|progress| progress.stage == SchemaStage::Loaded) {

@@ -9,9 +9,9 @@ use uuid::Uuid;
 
 use super::hide::Naming;
 use super::request::named_by;
+use super::restored::restored_ms;
 use super::{Content, Keep, Log, LogMut, Order, Progress, Record, Request, is_order, is_shortened, originals_of};
 use crate::fold::{REVERTED, reverts_of};
-use crate::members::restored_ms;
 use crate::tracked::CARRIED;
 use crate::{Dot, Event};
 

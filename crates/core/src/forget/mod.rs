@@ -33,6 +33,7 @@ mod outline;
 mod recall;
 mod record;
 mod request;
+pub(crate) mod restored;
 #[cfg(test)]
 mod tests;
 mod upkeep;

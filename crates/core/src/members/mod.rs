@@ -35,12 +35,13 @@ use crate::forget::{Log, has_seen};
 use crate::retention::KeptState;
 use crate::{Clock, Dot, SiteId};
 
+pub use crate::forget::restored::restored_ms;
 pub(crate) use acknowledgement::Consent;
 pub use acknowledgement::{ACKNOWLEDGED, Acknowledgement, Due, Pledge, Promises, Statement};
 pub use moved_values::with_moved_values;
 pub use obstacles::Readers;
 pub use receipt::ReceiptLine;
-pub use restored::{restored_ms, state_and_reason};
+pub use restored::state_and_reason;
 pub use retirement::{Retirement, SITE_RETIRED, retired};
 pub use stability::Stability;
 pub use standing::ErasureState;
