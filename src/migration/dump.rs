@@ -26,6 +26,7 @@ sql_function! {
         let parts = vec![script::parse(call.required(call.text(0), "dump")?)?];
         let body = Body { parts, lists: catalog::migration_lists()?, afterwards: local_options(&plan.role)? };
         warn_of_local_rows()?;
+        warn_of_hidden_ranges()?;
         let new = (plan.position(), hash(&catalog::to_json(&body)?));
         if plan.steps(plan.role.own).dump(u32::MAX).is_some_and(|last| (last.position(), last.head.body) == new) {
             return Ok(ret::bool(false));
@@ -53,6 +54,22 @@ fn warn_of_local_rows() -> Result<()> {
     } else {
         boundary::warning_with_hint(message, "Track those that the application needs.")
     }
+}
+
+/// A hidden range is a condition in SQL that gundb evaluates itself, so no site takes one from another.
+fn warn_of_hidden_ranges() -> Result<()> {
+    for (table, stream) in catalog::tracked_tables()? {
+        if !catalog::hidden_ranges(&stream)?.is_empty() {
+            let label = catalog::table_label(table)?;
+            boundary::warning_with_hint(
+                format!(
+                    "the rows that table {label} hides here will be pending at a new site, or in its default partition"
+                ),
+                "To hide them there too, create their partition and drop it again, with gundb.share_ddl off.",
+            )?;
+        }
+    }
+    Ok(())
 }
 
 /// Returns the calls that give a site the options `history` and `check`, which no definition carries.

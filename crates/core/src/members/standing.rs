@@ -229,9 +229,12 @@ impl Members {
             };
             let approve_after = |text: &str| Some(problem().command(text, approve_command(id, tool)));
             match standing {
-                ErasureState::HeldUp(Obstacle::Tables(_)) | ErasureState::Heard(Progress::Referred) => Some(
-                    problem().advise("At that site, gundb.orphans lists the rows, and gundb.forget_all removes them."),
-                ),
+                ErasureState::HeldUp(Obstacle::Tables(_)) | ErasureState::Heard(Progress::Referred) => {
+                    Some(problem().advise(
+                        "At that site, gundb.orphans lists the rows, and gundb.forget_all removes them. \
+                         In a detached partition, DELETE the row.",
+                    ))
+                }
                 ErasureState::Unmatched if is_own && site == self.own => {
                     approve_after("If the key was misspelt, forget the right one. Then run")
                 }
