@@ -174,6 +174,11 @@ async fn stick_brings_schema_and_rows_and_no_step_runs_unasked() {
     let directory = tempfile::TempDir::new().unwrap();
     let stick = format!("file://{}", directory.path().display());
     pair.hub.run("CREATE FUNCTION raw(int) RETURNS int LANGUAGE internal AS 'int4abs'").await;
+    // This transaction has more bundles than a connection buffers.
+    let noise = "(SELECT to_jsonb(string_agg(md5(n || ' ' || part), '')) FROM generate_series(1, 4000) part)";
+    pair.hub
+        .run(&format!("INSERT INTO moves (type, data) SELECT 'Moved', {noise} FROM generate_series(1, 150) n"))
+        .await;
     let join = ["join", &pair.invite(&stick), "--owner", "shop", "--address", &stick];
     pair.at(0).says(&["sync", "--once"]);
     has(pair.at(1).fails(&join).1, "The statement: CREATE FUNCTION public.raw");
@@ -185,6 +190,7 @@ async fn stick_brings_schema_and_rows_and_no_step_runs_unasked() {
     let joined = pair.at(1).run(&join, "");
     has(String::from_utf8(joined.stderr).unwrap(), "sequences give no keys");
     assert_eq!(pair.north.value("SELECT name FROM product").await, "lamp");
+    assert_eq!(pair.north.number("SELECT count(*) FROM moves").await, 150);
     pair.north.run("CREATE INDEX ON product (price)").await;
     assert_eq!(pair.north.value("SELECT state FROM gundb.migration WHERE site = 'north'").await, "unknown");
     assert_eq!(pair.north.value(RUNS).await, "");

@@ -10,11 +10,13 @@ use gundb_replication::courier::envelope::{Addressing, Sent};
 use gundb_replication::{Counts, SessionError, StoreError};
 use gundb_transport::fault::Fault;
 use gundb_transport::postgres::link::Caller;
-use gundb_transport::postgres::local_database::{EnvelopeStep, Enveloped, Exported};
+use gundb_transport::postgres::local_database::{EnvelopeStep, Enveloped};
 use gundb_trust::Denial;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::future::Future;
+use std::io::{Read, Seek, Write};
 use std::sync::Arc;
+use tempfile::SpooledTempFile;
 use tokio::runtime::Handle;
 
 pub(super) struct DatabaseCourierStore {
@@ -87,7 +89,14 @@ impl CourierStore for DatabaseCourierStore {
         bytes_max: u64,
     ) -> Result<Box<dyn Bundles + 'a>, StoreError> {
         let theirs = theirs.map(encode_hello);
-        Ok(Box::new(DatabaseBundles { store: self, theirs, in_flight: presumed.clone(), bytes_max, ready: None }))
+        Ok(Box::new(DatabaseBundles {
+            store: self,
+            theirs,
+            in_flight: presumed.clone(),
+            bytes_max,
+            spool: SpooledTempFile::new(0),
+            lengths: VecDeque::new(),
+        }))
     }
 
     fn addressing(&self) -> Result<Addressing, SessionError> {
@@ -126,22 +135,40 @@ struct DatabaseBundles<'a> {
     theirs: Option<Vec<u8>>,
     in_flight: Clock,
     bytes_max: u64,
-    ready: Option<Exported>,
+    /// The bundles of the last request that are left, and their lengths.
+    spool: SpooledTempFile,
+    lengths: VecDeque<usize>,
+}
+
+impl DatabaseBundles<'_> {
+    /// Maximum bytes of a request's bundles in memory. Only a large transaction has more.
+    const IN_MEMORY_MAX: usize = 16 << 20;
+
+    /// Reads all bundles of a request. Unread rows would block the answer to the call that seals the first one.
+    fn request(&mut self) -> Result<(), StoreError> {
+        let store = self.store;
+        let since = self.in_flight.to_string();
+        let mut rows = store.ask(store.caller.export(&store.peer, self.theirs.as_deref(), &since, self.bytes_max))?;
+        self.spool = SpooledTempFile::new(Self::IN_MEMORY_MAX);
+        while let Some(bytes) = store.ask(rows.next())? {
+            self.spool.write_all(&bytes).map_err(of_spool)?;
+            self.lengths.push_back(bytes.len());
+        }
+        self.spool.rewind().map_err(of_spool)
+    }
+}
+
+fn of_spool(why: std::io::Error) -> StoreError {
+    StoreError::Unavailable(format!("cannot use a temporary file for a large transaction: {why}").into())
 }
 
 impl Bundles for DatabaseBundles<'_> {
     fn next(&mut self) -> Result<Option<(Bundle, Vec<u8>)>, StoreError> {
-        let store = self.store;
-        let mut next = match &mut self.ready {
-            Some(ready) => store.ask(ready.next())?,
-            None => None,
-        };
-        if next.is_none() {
-            let since = self.in_flight.to_string();
-            let asked = store.caller.export(&store.peer, self.theirs.as_deref(), &since, self.bytes_max);
-            next = store.ask(self.ready.insert(store.ask(asked)?).next())?;
+        if self.lengths.is_empty() {
+            self.request()?;
         }
-        let Some(bytes) = next else { return Ok(None) };
+        let Some(mut bytes) = self.lengths.pop_front().map(|length| vec![0; length]) else { return Ok(None) };
+        self.spool.read_exact(&mut bytes).map_err(of_spool)?;
         let bundle = decode_bundle(&bytes, &self.store.limits).map_err(broken)?;
         let events = bundle.transactions.iter().flat_map(|transaction| &transaction.events);
         self.in_flight.extend(events.map(|event| event.dot));
