@@ -263,6 +263,11 @@ test-two-sites: extension-15 ## Gitea, MediaWiki, Redmine, GNU Health and Oscar 
 	@$(PROGRAM)
 	@tests/two-sites.sh $(TESTS)
 
+.PHONY: test-following
+test-following: extension-15 extension-18 ## Oscar, Redmine and GNU Health, upgraded only at the hub while a follower is cut off (TESTS=… for some)
+	@$(PROGRAM)
+	@tests/two-sites.sh $(or $(TESTS),oscar-follows oscar-follows-by-stick redmine-follows gnuhealth-follows)
+
 test-schema: extension-15 ## A real schema with its rows, shared among three sites (FILES='schema.sql data.sql')
 	@tests/applications/schema.sh $(FILES)
 

@@ -4,6 +4,8 @@
 #   two-sites.sh [NAME ...]                     gitea, mediawiki, redmine, gnuhealth, oscar, pgbench; by default all
 #   two-sites.sh --without-profile [NAME ...]   shows what goes wrong without options, and counts the overlaps
 #   two-sites.sh --one-database [NAME ...]      tests the test: both web servers use one database, without gundb
+#   two-sites.sh NAME-follows ...               oscar, redmine, gnuhealth: the branch starts empty; only the hub migrates
+#   two-sites.sh oscar-follows-by-stick         the same without a line, and with PostgreSQL 18 at the branch
 #
 #   PG_TREE=DIRECTORY   runs on that PostgreSQL, which has gundb installed, instead of target/pg/15
 #
@@ -33,14 +35,15 @@ done
 mkdir -p "$cache"
 tests/python-environment.sh
 for name in "${names[@]}"; do
-    if [[ $name == mediawiki || $name == redmine ]]; then
+    if [[ $name == mediawiki || $name == redmine* ]]; then
         tests/setup.sh web
     elif [[ $name == gitea ]] && ! compgen -G "$cache/gitea/conda-meta/${GITEA/=/-}-*" >/dev/null; then
         micromamba create --yes --quiet --no-deps --prefix "$cache/gitea" --override-channels -c conda-forge "$GITEA"
-    elif [[ $name == gnuhealth ]]; then
+    elif [[ $name == gnuhealth* ]]; then
         install_from_pypi gnuhealth tests/two_sites/requirements.txt
-    elif [[ $name == oscar ]]; then
+    elif [[ $name == oscar* ]]; then
         install_from_pypi oscar tests/applications/oscar-new.txt
+        [[ $name == oscar ]] || install_from_pypi oscar-old tests/applications/oscar-old.txt
     fi
 done
 
@@ -49,8 +52,13 @@ source tests/cluster.sh
 [[ ! ${PG_TREE-} ]] || cluster_tree() { realpath "$PG_TREE"; }
 
 # Each site starts a copy of this server.
-cluster_start template 15 fsync=off jit=off max_locks_per_transaction=512 timezone=UTC
+settings=(fsync=off jit=off max_locks_per_transaction=512 timezone=UTC)
+cluster_start template 15 "${settings[@]}"
 cluster_stop template
+if [[ ${names[*]} == *-by-stick* ]]; then
+    cluster_start template-18 18 "${settings[@]}"
+    cluster_stop template-18
+fi
 
 PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=tests target/venv-python/bin/python -u -m two_sites \
     --home "$cluster_home" --program "${GUNDB_BINARY-target/debug/gundb}" "${options[@]}" "${names[@]}"

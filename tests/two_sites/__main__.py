@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from load.bench import Bench
-from two_sites import gitea, gnuhealth, mediawiki, oscar, pgbench, redmine
+from two_sites import gitea, gnuhealth, mediawiki, oscar, pgbench, redmine, upgrades
 from two_sites.application import CACHE
 from two_sites.day import Day
 from two_sites.sites import Mode
@@ -18,6 +18,10 @@ DAYS: dict[str, type[Day[Any]]] = {
     "redmine": redmine.RedmineDay,
     "gnuhealth": gnuhealth.GnuHealthDay,
     "oscar": oscar.OscarDay,
+    "oscar-follows": upgrades.OscarUpgrade,
+    "oscar-follows-by-stick": upgrades.OscarUpgradeByStick,
+    "redmine-follows": upgrades.RedmineUpgrade,
+    "gnuhealth-follows": upgrades.GnuHealthUpgrade,
 }
 
 

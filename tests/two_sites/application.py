@@ -27,6 +27,8 @@ class Refused(Exception):
 class Application(ABC):
     name: str
     schema = "public"
+    # Tells apart the dumps of installations of one application.
+    variant = ""
     runs_as = USER
 
     def __init__(self, lab: Lab, site: str, database: Server) -> None:
@@ -72,7 +74,7 @@ class Application(ABC):
 
     def serve(self, *command: str | Path) -> None:
         with (self.lab.directory / "log").open("ab") as log:
-            process = subprocess.Popen(
+            self.web_server = process = subprocess.Popen(
                 command,
                 stdout=log,
                 stderr=log,
@@ -91,6 +93,11 @@ class Application(ABC):
                 return client.connect_ex(("127.0.0.1", self.port)) == 0
 
         until(listens, f"the web server at {self.site} listens")
+
+    def restart(self) -> None:
+        os.killpg(self.web_server.pid, signal.SIGTERM)
+        self.web_server.wait(PATIENCE_S)
+        self.start()
 
     def request(self, method: str, path: str, body: bytes | None = None, **headers: str) -> bytes:
         request = urllib.request.Request(self.url + path, body, headers, method=method)

@@ -22,6 +22,7 @@ App = TypeVar("App", bound=Application)
 
 class Day(ABC, Generic[App]):
     application: type[App]
+    kind_of_sites = Sites
 
     def __init__(self, lab: Lab, mode: Mode) -> None:
         self.lab = lab
@@ -34,7 +35,7 @@ class Day(ABC, Generic[App]):
         # For each note, the notes that its site showed before it was written.
         self.earlier_notes: dict[str, list[str]] = {}
         self.say("setting up")
-        self.sites = Sites(lab, self.application, mode)
+        self.sites = self.kind_of_sites(lab, self.application, mode)
         self.hub = self.application(lab, "hub", self.sites.hub)
         self.branch = self.application(lab, "branch", self.sites.branch)
         self.both = (self.hub, self.branch)

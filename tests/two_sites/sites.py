@@ -38,7 +38,7 @@ def restore(server: Server, dump: str) -> None:
 
 def installed(lab: Lab, application: type[Application]) -> str:
     """Returns a dump of a new installation. It is kept, since installing takes minutes."""
-    dump = CACHE / f"{application.name}.sql"
+    dump = CACHE / f"{application.name}{application.variant}.sql"
     if not dump.exists():
         server = lab.server("installation")
         server(OWNER)
@@ -59,7 +59,6 @@ class Sites:
         self.schema = application.schema
         self.profile = Path(f"profiles/{application.name}.json").resolve() if mode == Mode.PROFILE else None
         if self.is_shared:
-            self.branch = lab.server("branch")
             self.join()
 
     def share(self, site: Server, *options: str) -> list[dict[str, str]]:
@@ -69,29 +68,41 @@ class Sites:
         lines = self.lab.gundb(site.url, *command, may_fail="--dry-run" in options or not profile)
         return [row for row in map(json.loads, lines.splitlines()) if "result" in row]
 
-    def join(self) -> None:
+    def begin(self) -> list[str]:
+        """Shares the tables of the hub. Returns those that stay local."""
         for row in self.share(self.hub, "--dry-run"):
             if row["result"] == "refused" and row["fix"]:
                 self.hub(row["fix"])
         local = [row["table"] for row in self.share(self.hub) if row["result"] in ("local", "refused")]
         self.hub.until("NOT EXISTS (TABLE gundb.table_waiting)")
+        return local
+
+    def join(self) -> None:
+        local = self.begin()
+        self.branch = self.lab.server("branch")
         self.branch(OWNER)
         restore(self.branch, client(self.hub, "pg_dump", "--schema-only"))
         self.branch("SELECT gundb.set_site_name('branch')")
         self.branch.dial(self.hub)
         self.branch.sync()
         self.share(self.branch)
-        tables = self.hub("SELECT count(*) FROM gundb.tracked_table")
-        self.branch.until(f"SELECT count(begun_at) = {tables} FROM gundb.tracked_table", 1)
-        self.branch.until("SELECT bool_and(keys_left > 0) FROM gundb.key_block", 1)
+        self.await_keys()
         if local:
             only = [f"--table={table}" for table in local]
             restore(self.branch, client(self.hub, "pg_dump", "--data-only", *only))
         self.sync()
 
+    def await_keys(self) -> None:
+        tables = self.hub("SELECT count(*) FROM gundb.tracked_table")
+        self.branch.until(f"SELECT count(begun_at) = {tables} FROM gundb.tracked_table", 1)
+        self.branch.until("SELECT bool_and(keys_left > 0) FROM gundb.key_block", 1)
+
+    def exchange(self) -> None:
+        self.branch.sync()
+
     def sync(self) -> None:
         if self.is_shared:
-            self.branch.sync()
+            self.exchange()
             for site in (self.hub, self.branch):
                 site.until("NOT EXISTS (TABLE gundb.pending)")
 
@@ -102,6 +113,12 @@ class Sites:
     @contextlib.contextmanager
     def cut(self) -> Iterator[None]:
         self.sync()
+        with self.apart():
+            yield
+        self.sync()
+
+    @contextlib.contextmanager
+    def apart(self) -> Iterator[None]:
         if self.is_shared:
             self.branch("SELECT gundb.pause_peer('hub')")
             self.hub.until("NOT EXISTS (SELECT FROM gundb.peer_status WHERE state = 'connected')")
@@ -110,7 +127,6 @@ class Sites:
         finally:
             if self.is_shared:
                 self.branch("SELECT gundb.resume_peer('hub')")
-        self.sync()
 
 
 def alarms(site: Server) -> list[str]:
