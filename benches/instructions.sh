@@ -464,7 +464,7 @@ count_tickets() {
 }
 
 released_view() {
-    local cluster_top=${BENCH_RELEASED:?}
+    local cluster_top=${BENCH_RELEASED:?} data='{}'
     start
     prepare -c 'CREATE DATABASE released'
     prepare -d released -f "$cluster_top/benches/schema.sql" -f "$cluster_top/benches/queries.sql" \
