@@ -11,7 +11,7 @@ CREATE TABLE gundb.table_hidden (
     level     integer NOT NULL,
     bounds    text    NOT NULL
 );
-ALTER TABLE gundb.table_hidden REPLICA IDENTITY FULL;
+ALTER TABLE gundb.table_hidden REPLICA IDENTITY FULL, ALTER key SET STATISTICS 0;
 COMMENT ON TABLE gundb.table_hidden IS
     'The constraints of partitions that had rows when they were detached or dropped. This site shows no row that meets '
     'one, unless the bounds of other partitions take the row down to the same level. To read it, query gundb.tracked_table.';
@@ -22,6 +22,7 @@ CREATE TABLE gundb.table_detached (
     stream   text     NOT NULL,
     key      text[]   NOT NULL
 );
+ALTER TABLE gundb.table_detached ALTER key SET STATISTICS 0;
 COMMENT ON TABLE gundb.table_detached IS
     'Tables that were partitions of a tracked table. An order to forget stays open while one of them has the row.';
 -- In another database, the number of a dropped table could be that of any table.
