@@ -24,6 +24,7 @@ mod admin;
 pub(super) mod bundles;
 pub mod connection;
 pub mod consumers;
+#[cfg(feature = "cli")]
 pub(crate) mod dump;
 mod events;
 mod fault;
