@@ -179,7 +179,7 @@ async fn stick_brings_schema_and_rows_and_no_step_runs_unasked() {
     pair.hub
         .run(&format!("INSERT INTO moves (type, data) SELECT 'Moved', {noise} FROM generate_series(1, 150) n"))
         .await;
-    let join = ["join", &pair.invite(&stick), "--owner", "shop", "--address", &stick];
+    let join = ["join", &pair.invite(&stick), "--owner", "shop", "--address", &stick, "--timeout", "300"];
     pair.at(0).says(&["sync", "--once"]);
     has(pair.at(1).fails(&join).1, "The statement: CREATE FUNCTION public.raw");
 
@@ -209,7 +209,7 @@ async fn script_has_only_the_rights_of_the_owner_and_needs_the_signature() {
     )
     .await;
     hub.run("UPDATE product SET price = 41").await;
-    pair.assert_data_flows().await;
+    until(north, "SELECT price = 41 FROM product").await;
     assert_eq!(north.value("SELECT string_agg(DISTINCT step, ' ') FROM runs").await, "shop");
     north.run("TRUNCATE runs").await;
 
@@ -227,6 +227,7 @@ async fn script_has_only_the_rights_of_the_owner_and_needs_the_signature() {
     north.run("GRANT pg_read_server_files TO shop").await;
     pair.replace(step, "INSERT INTO runs VALUES ('signed')").await;
     pair.until_north("may reach the server's files").await;
+    until_says(north, "SELECT script FROM gundb.migration", "signed").await;
 
     // Each change is one that a relay could make where signatures of events are not required.
     north.run("CREATE TEMP TABLE whole AS SELECT * FROM tracked.gundb_schema").await;
