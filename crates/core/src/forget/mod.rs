@@ -19,6 +19,7 @@
 //! | `other_keys` | the other keys that a row of a tracked table has had |
 //! | `recall` | the way of an order to sites that do not get its stream |
 //! | `late` | events whose authors had not seen the order |
+//! | `restored` | orders whose content was appended again |
 //! | `upkeep` | the way to destruction |
 //! | `destroy` | removal of originals, and of keys from orders |
 
