@@ -3,7 +3,7 @@
 //! PostgreSQL has no hook for sequences. The planner gets a copy of the query, so nothing that is stored or dumped
 //! names the substitute, and a plan that calls it is made again when it is dropped.
 //!
-//! It also shows a guard the functions of users in the statements of the program `gundb`.
+//! The hook also lets a guard refuse functions of lesser roles in the statements of the program `gundb`.
 //!
 //! The hook calls the next one without a Rust guard in between, so that errors keep all their fields.
 //!

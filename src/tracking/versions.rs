@@ -68,7 +68,7 @@ impl Versions {
     /// Like [`Versions::of`], with the partitions and the moves that these notes name.
     ///
     /// # Safety
-    /// As for [`Versions::of`].
+    /// The conditions of [`Versions::of`] apply.
     pub unsafe fn of_notes(relation: pg_sys::Relation, notes: &[First]) -> Result<Versions> {
         // SAFETY: the caller's promise.
         let mut versions = unsafe { Versions::of(relation) };

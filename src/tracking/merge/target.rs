@@ -23,7 +23,7 @@ unsafe extern "C-unwind" {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Triggers {
     Replica,
-    /// For writes that will be rolled back.
+    /// No trigger fires, since the writes will be rolled back.
     None,
 }
 
