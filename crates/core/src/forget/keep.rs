@@ -122,6 +122,12 @@ impl Keep {
         })
     }
 
+    /// Returns true if something stays that a view reads.
+    pub fn feeds(&self, view: &View) -> bool {
+        let overlap = |a: &Path, b: &Path| a.root == b.root && a.steps.iter().zip(&b.steps).all(|(a, b)| a == b);
+        view::paths(view).iter().any(|(read, _)| self.given.iter().any(|kept| overlap(kept, read)))
+    }
+
     /// Returns the parts of an event that stay.
     pub fn of_event(&self, event: &Event) -> Content {
         self.parts(&Content::of(event), |kind| kind == event.kind)

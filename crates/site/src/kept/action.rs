@@ -11,7 +11,7 @@ use gundb_trust::signatures::new_hellos;
 use uuid::Uuid;
 
 use super::entries::of_site;
-use super::health::{DEFINITION, LEFT_OUT, MISSED_ORDERS, RESTAMPED, RESTORED, REVERTS};
+use super::health::{DEFINITION, FORGOTTEN, LEFT_OUT, MISSED_ORDERS, RESTAMPED, RESTORED, REVERTS};
 use super::{Kept, KeptError, LocalView, forgetting};
 use crate::Backend;
 
@@ -139,6 +139,7 @@ fn accept<B: Backend>(site: &mut B, view: &LocalView, problem: &str) -> Result<(
     let mut state = kept.state(of_site(site))?;
     match (problem, problem.parse()) {
         (REVERTS, _) => site.delete_kept(&kept.reverts())?,
+        (FORGOTTEN, _) => site.delete_kept(&kept.forgotten())?,
         (LEFT_OUT, _) => state.left_out = 0,
         (DEFINITION, _) => {
             if std::mem::replace(&mut state.basis, view.basis()) != state.basis && !state.clock.is_empty() {

@@ -6,6 +6,7 @@
 //! | `ID row HASH` | a [`KeptRow`] |
 //! | `ID hidden HASH` | such a row, which an order to forget has set aside |
 //! | `ID revert REVERT` | the id of the event that a revert came too late for, as text |
+//! | `ID forgotten REQUEST` | the id of a request that keeps values of the rows that it has taken, as text |
 //! | `ID mixed` | nothing; it exists once rows were computed under other upcasts or rules than the notes say |
 
 use gundb_core::fold::KeptRow;
@@ -150,6 +151,10 @@ impl<'a> Kept<'a> {
 
     pub(super) fn reverts(self) -> String {
         format!("{} revert ", self.id)
+    }
+
+    pub(super) fn forgotten(self) -> String {
+        format!("{} forgotten ", self.id)
     }
 
     pub(super) fn mixed(self) -> String {

@@ -69,6 +69,7 @@ pub(super) fn accept_restored<B: Backend>(site: &mut B, view: &LocalView) -> Res
         for request in forgetting.requests {
             if forgetting.content(request) == Some(KeptContent::Hidden) && forgetting.is_restored(request)? {
                 forgetting.destroy(request)?;
+                forgetting.site.delete_kept(&forgetting.loss(request))?;
             }
         }
         Ok(())
@@ -170,6 +171,9 @@ impl<B: Backend> Forgetting<'_, B> {
         if kept.has_event_key(of_site(self.site), key_of(request)?)? {
             self.state.requests.insert(request.first.request, KeptContent::Hidden);
             self.move_rows(request, &kept.shown(), &kept.hidden())?;
+            if Keep::read(&request.first.keep).feeds(kept.view) {
+                self.site.put_kept(&self.loss(request), request.first.request.to_string().as_bytes())?;
+            }
         }
         Ok(())
     }
@@ -181,7 +185,12 @@ impl<B: Backend> Forgetting<'_, B> {
         if of_key.all(|other| self.content(other) != Some(KeptContent::Hidden)) {
             self.move_rows(request, &kept.hidden(), &kept.shown())?;
         }
-        Ok(())
+        self.site.delete_kept(&self.loss(request))
+    }
+
+    /// Returns the name of the note that the view lacks values which a request keeps.
+    fn loss(&self, request: &Request) -> String {
+        format!("{}{}", self.kept.forgotten(), request.first.request)
     }
 
     fn move_rows(&mut self, request: &Request, from: &str, to: &str) -> Result<(), B::Error> {

@@ -15,6 +15,7 @@ pub(super) const DEFINITION: &str = "definition";
 pub(super) const MISSED_ORDERS: &str = "missed-orders";
 pub(super) const RESTORED: &str = "restored";
 pub(super) const RESTAMPED: &str = "restamped";
+pub(super) const FORGOTTEN: &str = "forgotten";
 
 /// Returns the problems of a kept view, for the health check `retention`, given the orders that this site has missed.
 pub fn problems<L: RetainedLog<Error: From<KeptError>>>(
@@ -77,12 +78,20 @@ pub fn problems<L: RetainedLog<Error: From<KeptError>>>(
             _ => continue,
         });
     }
-    problems.extend(stale(view, &state, &entries(&kept.reverts())?, &log.clock()?, tool));
+    let (reverted, orders) = (entries(&kept.reverts())?, entries(&kept.forgotten())?);
+    problems.extend(stale(view, &state, &reverted, &orders, &log.clock()?, tool));
     Ok(problems)
 }
 
 /// Returns the reasons why rows may differ from those of a site that dropped nothing.
-fn stale(view: &LocalView, state: &KeptState, reverted: &[Vec<u8>], held: &Clock, tool: Tool) -> Vec<Problem> {
+fn stale(
+    view: &LocalView,
+    state: &KeptState,
+    reverted: &[Vec<u8>],
+    orders: &[Vec<u8>],
+    held: &Clock,
+    tool: Tool,
+) -> Vec<Problem> {
     let reverts = reverted.first().map(|id| {
         let count = quantity(reverted.len() as u64, "revert");
         let id = String::from_utf8_lossy(id);
@@ -93,6 +102,10 @@ fn stale(view: &LocalView, state: &KeptState, reverted: &[Vec<u8>], held: &Clock
                  and twice if they were forgotten and restored"
             ),
         )
+    });
+    let forgotten = orders.first().map(|id| {
+        let (count, id) = (quantity(orders.len() as u64, "order"), String::from_utf8_lossy(id));
+        (FORGOTTEN, format!("lack the values that stay after {count} to forget, such as {id}, since a row goes whole"))
     });
     let left_out = (state.left_out > 0)
         .then(|| (LEFT_OUT, format!("lack {} that the view could not use", quantity(state.left_out, "dropped event"))));
@@ -105,7 +118,7 @@ fn stale(view: &LocalView, state: &KeptState, reverted: &[Vec<u8>], held: &Clock
             .about(&view.name)
             .command("To go on with them as they are, run", accept(view, word, tool))
     };
-    [reverts, left_out, definition, restamped].into_iter().flatten().map(problem).collect()
+    [reverts, forgotten, left_out, definition, restamped].into_iter().flatten().map(problem).collect()
 }
 
 fn accept(view: &LocalView, word: &str, tool: Tool) -> String {

@@ -185,6 +185,8 @@ async fn kept_rows_are_forgotten_and_all_that_they_cannot_follow_is_told() {
     fleet.assert_like_hub("total").await;
     fleet.until_each_says(&["forgotten"], "the waiting time is not over").await;
     fleet.each_says(&["view", "accept-kept", "by_key", &ann], "the order is in force");
+    fleet.each_says(&["--json", "health"], &format!("values that stay after 1 order to forget, such as {ann}"));
+    fleet.each_says(&["view", "accept-kept", "by_key", "forgotten"], "goes on");
 
     // The hub's further order names the dropped event too, but the shop restores only the one that it holds.
     hub.run(&sale("'eve'", 40, 7, "again")).await;
@@ -194,6 +196,7 @@ async fn kept_rows_are_forgotten_and_all_that_they_cannot_follow_is_told() {
     until(&fleet.shop, "SELECT count(*) = 0 FROM by_key WHERE key = 'eve'").await;
     fleet.shop.run(&format!("SELECT gundb.restore_forgotten('{wrong}')")).await;
     fleet.until_each_says(&["view", "kept-keys", "by_key"], "eve").await;
+    assert!(!fleet.world.device("till", &["--json", "health"]).contains("by_key forgotten"));
 
     let bob = hub.value("SELECT id FROM gundb.forget('sales', key => 'bob')").await;
     fleet.until_each_says(&["--json", "health"], &format!("may have content of order {bob}")).await;
