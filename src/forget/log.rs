@@ -149,6 +149,9 @@ impl Log for Database {
     }
 
     fn events_of_key(&self, stream: StreamId, key: &str, count_max: usize) -> Result<Vec<Event>> {
+        if stream == system_stream() && self.patience.is_some() && self.table(stream).is_none() {
+            return self.reading(|| Database::of_definitions()?.events_of_key(stream, key, count_max));
+        }
         // Only among acknowledgements does it matter which events are left out.
         if let Some(table) = self.table(stream).filter(|_| stream == system_stream() && count_max < usize::MAX) {
             let dots = self.reading(|| catalog::last_of_key(table, key, count_max))?;

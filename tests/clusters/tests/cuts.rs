@@ -189,6 +189,34 @@ async fn carried_row_is_forgotten_by_an_order_that_did_not_know_it_and_can_be_re
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn restored_carried_row_stands_for_the_events_of_its_cut_and_for_no_late_one() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let hub = hub(&server).await;
+    let ship = shop(&server, "ship", "").await;
+    ship.run("SELECT gundb.pause_peer('hub')").await;
+    until(&ship, "SELECT bool_or(state = 'paused') FROM gundb.peer_status").await;
+    ship.run("UPDATE stock SET qty = qty + 5 WHERE id = 1").await;
+    sell(&hub).await;
+    hub.run("SELECT gundb.retire_site('ship')").await;
+    cut(&hub).await;
+    let mut orders = Vec::new();
+    for key in [1, 2] {
+        let order = hub.value(&format!("SELECT id FROM gundb.forget('stock', '{key}')")).await;
+        hub.run(&format!("SELECT gundb.restore_forgotten('{order}')")).await;
+        orders.push(order);
+    }
+    ship.run("ALTER SYSTEM SET gundb.forget_after = '1s'").await;
+    ship.run("SELECT pg_reload_conf(), gundb.resume_peer('hub')").await;
+    let is = |order: &str, state: &str| {
+        format!("SELECT count(*) = 1 FROM gundb.forgotten WHERE (id, site, state) = ('{order}', 'ship', '{state}')")
+    };
+    until(&ship, &is(&orders[0], "stopped")).await;
+    until(&ship, &is(&orders[1], "restored")).await;
+    ship.run(&format!("SELECT gundb.restore_forgotten('{}')", orders[0])).await;
+    all_show(&[&hub, &ship], "1:a:15 2:a:10 3:a:10").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn site_that_lacks_a_column_of_crdt_values_makes_no_cut_and_another_takes_over() {
     let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
     let hub = hub(&server).await;

@@ -12,8 +12,9 @@ use super::request::named_by;
 use super::restored::restored_ms;
 use super::{Content, Keep, Log, LogMut, Order, Progress, Record, Request, is_order, is_shortened, originals_of};
 use crate::fold::{REVERTED, reverts_of};
-use crate::tracked::CARRIED;
-use crate::{Dot, Event};
+use crate::sync::filter::system_stream;
+use crate::tracked::{CARRIED, Cut};
+use crate::{Clock, Dot, Event};
 
 /// The events that an order names, the orders that name them, and the originals of both.
 pub(super) struct Concerned {
@@ -88,14 +89,18 @@ impl Concerned {
         if self.originals.is_empty() || restored_ms(log, [request])?.is_none() {
             return Ok(false);
         }
-        // A carried row is restored in place of the events for which it stands.
-        let carried_until =
-            named_by(log, &request.records)?.iter().filter(|it| it.kind == CARRIED).map(|it| it.hlc).max();
+        // A restore reverts each event that it appends again.
+        let is_restored = |event: &Event| reverts_of(&event.id, is_held).map(|reverts| reverts.len() % 2 == 1);
+        let mut carried = Clock::new();
+        for row in named_by(log, &request.records)?.iter().filter(|event| event.kind == CARRIED) {
+            if is_restored(row)? {
+                carried = carried.join(&covered_by(log, &row.dot)?);
+            }
+        }
         let of_others = self.named_by(&self.records, |other| other.request != request.first.request);
-        for event in self.originals.values().filter(|event| Some(event.hlc) > carried_until) {
+        for event in self.originals.values().filter(|event| !carried.covers(&event.dot)) {
             let has_content = !is_order(event) && ![REVERTED, CARRIED].contains(&event.kind.as_str());
-            // A restore reverts each event that it appends again.
-            if has_content && !of_others.contains(&event.id) && reverts_of(&event.id, is_held)?.len() % 2 == 0 {
+            if has_content && !of_others.contains(&event.id) && !is_restored(event)? {
                 return Ok(true);
             }
         }
@@ -126,6 +131,13 @@ impl Concerned {
         log.discard(&self.originals.keys().copied().collect::<Vec<_>>())?;
         log.set_aside(&remaining.iter().collect::<Vec<_>>())
     }
+}
+
+/// Returns the events for which a carried row stands. Its meta, which names its cut, may be destroyed.
+fn covered_by<L: Log>(log: &L, row: &Dot) -> Result<Clock, L::Error> {
+    let definitions = log.events_of_key(system_stream(), &Cut::key(row.stream), usize::MAX)?;
+    let cuts = definitions.iter().filter(|event| event.dot.site == row.site).filter_map(|it| Cut::parse(&it.data));
+    Ok(cuts.filter(|cut| cut.knows(row)).min_by_key(Cut::rank).map(|cut| cut.covered).unwrap_or_default())
 }
 
 /// Removes the key from the orders of a request that all members have carried out.

@@ -20,7 +20,7 @@ pub struct Cuts(pub Vec<Cut>);
 impl Cuts {
     /// Returns the key of the definitions of a stream's cuts.
     pub fn key(stream: StreamId) -> String {
-        format!("cut/{stream}")
+        Cut::key(stream)
     }
 
     /// Returns the definition of a cut whose rows are written. `held` are the events of its stream.

@@ -53,6 +53,11 @@ pub struct Carried {
 }
 
 impl Cut {
+    /// Returns the key of the definitions of a stream's cuts.
+    pub(crate) fn key(stream: StreamId) -> String {
+        format!("cut/{stream}")
+    }
+
     /// Reads the result of [`Cut::text`].
     pub fn parse(text: &str) -> Option<Cut> {
         serde_json::from_str(text).ok()
