@@ -11,7 +11,7 @@
 
 use crate::error::Result;
 use crate::pg::{boundary, kept_plans};
-use core::ffi::{CStr, c_char, c_int, c_void};
+use core::ffi::{c_char, c_int, c_void};
 use pgrx::pg_sys::{self, Datum, Node, NodeTag, Oid, ParamListInfo, PlannedStmt, Query};
 use std::sync::OnceLock;
 
@@ -61,8 +61,7 @@ unsafe extern "C-unwind" fn plan(
 ) -> *mut PlannedStmt {
     // SAFETY: the planner may change its query; an error unwinds frames that have nothing to drop.
     unsafe {
-        let name = pg_sys::application_name;
-        if text == pg_sys::debug_query_string && !name.is_null() && CStr::from_ptr(name) == c"gundb" {
+        if text == pg_sys::debug_query_string && is_of_program(text) {
             show_functions(query.cast(), core::ptr::null_mut());
         }
         let mut calls_setval = false;
@@ -80,6 +79,16 @@ unsafe extern "C-unwind" fn plan(
         (*planned).dependsOnRole |= calls_setval;
         planned
     }
+}
+
+/// Returns true for a statement of the program, which marks it if the user has given the session another name.
+unsafe fn is_of_program(statement: *const c_char) -> bool {
+    // SAFETY: both texts are NUL-terminated, and no byte is read after one that differs.
+    let begins = |text: *const c_char, start: &[u8]| {
+        !text.is_null() && start.iter().enumerate().all(|(at, byte)| unsafe { *text.add(at).cast::<u8>() } == *byte)
+    };
+    // SAFETY: a variable of this process.
+    begins(unsafe { pg_sys::application_name }, b"gundb\0") || begins(statement, b"/* gundb */")
 }
 
 /// Calls the guard with each function below a node that belongs to a lesser role, also those of operators and casts.

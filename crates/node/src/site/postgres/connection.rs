@@ -126,7 +126,8 @@ impl Connection {
 
     /// Runs statements without parameters. Returns the first value that they select.
     pub fn script(&self, statements: &str) -> Result<Option<String>> {
-        let ran = self.runtime.block_on(self.connected.client.simple_query(&(self.settings() + statements)));
+        let ran =
+            self.runtime.block_on(self.connected.client.simple_query(&self.marked(&(self.settings() + statements))));
         let value = ran.map_err(|error| fault::of_statement(error, &self.target))?.into_iter().find_map(|message| {
             let SimpleQueryMessage::Row(row) = message else { return None };
             row.try_get(0).ok()?.map(str::to_owned)
@@ -169,10 +170,11 @@ impl Connection {
         let is_alone = !self.is_in_transaction.get();
         let if_alone = async |statements: &str| if is_alone { client.batch_execute(statements).await } else { Ok(()) };
         let begin = format!("BEGIN;{}", self.settings());
+        let statement = self.marked(statement);
         let values = values.iter().map(|value| (value.as_sql(), value.sql_type()));
         // A request is sent when it is first polled. So all three take one round trip, and the server does not wait for
         // the callback with its locks held.
-        let mut begun = std::pin::pin!(join(if_alone(&begin), client.query_typed_raw(statement, values)));
+        let mut begun = std::pin::pin!(join(if_alone(&begin), client.query_typed_raw(&statement, values)));
         let mut committed = std::pin::pin!(if_alone("COMMIT"));
         let begun_at_once = begun.as_mut().now_or_never();
         let committed_at_once = committed.as_mut().now_or_never();
@@ -184,6 +186,11 @@ impl Connection {
         }
         committed_at_once.unwrap_or_else(|| self.runtime.block_on(committed)).map_err(failed)?;
         Ok(rows.rows_affected().unwrap_or_default())
+    }
+
+    /// A follower guards a superuser's statements that it knows as the program's: by the session's name, or this mark.
+    fn marked(&self, statement: &str) -> String {
+        [if self.target.application_name == "gundb" { "" } else { "/* gundb */ " }, statement].concat()
     }
 
     /// Returns all rows of a statement. Only for small results.

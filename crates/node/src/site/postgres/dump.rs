@@ -7,8 +7,8 @@ use crate::error::{Error, Kind, Result};
 use crate::site::postgres::connection::{Connection, Value};
 
 /// Kinds of objects that belong to one site, and for which pg_dump has no option.
-const OF_SITE: [&str; 5] =
-    ["SERVER ", "FOREIGN DATA WRAPPER ", "USER MAPPING ", "EVENT TRIGGER ", "EXTENSION - pg_repack "];
+const OF_SITE: [&str; 6] =
+    ["SERVER ", "FOREIGN DATA WRAPPER ", "USER MAPPING ", "EVENT TRIGGER ", "EXTENSION - pg_repack ", "ACL gundb "];
 const OPTIONS: [&str; 9] = [
     "--format=custom",
     "--schema-only",
