@@ -365,6 +365,7 @@ sql -d alone -c 'CREATE EXTENSION gundb'
 pg_dump -d shop --table product | sql -d alone >/dev/null
 error=$(sql -d alone -c 'UPDATE product SET cents = 1' 2>&1 || true)
 ok 'one that was restored without its stream says so' grep -q 'stream "product" of tracked table public.product does not exist' <<<"$error"
+ok 'and so does health' grep -q 'lacks its stream product' <<<"$(sql -d alone -c 'SELECT message FROM gundb.table_problems()')"
 sql -d alone -c "$(sed -n 's/^HINT:  Begin a new history: //p' <<<"$error")" -c 'UPDATE product SET cents = 1' >/dev/null
 ok 'and begins a new history by the command in the hint' test \
     "$(sql -d alone -c "SELECT \"row\"->>'cents' FROM gundb.view_history('product', '1')")" = $'35\n1'

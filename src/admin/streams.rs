@@ -3,7 +3,7 @@
 //! The extension's owner creates a stream's table, since it inherits from the extension's own table, and then makes the
 //! caller its owner. Declarations are events of the system stream, so they are replicated like any other.
 
-use crate::catalog::{self, Definition};
+use crate::catalog::{self, Definition, SchemaNote, SchemaProgress};
 use crate::error::{Error, Result, state};
 use crate::log::{heads, run, stamp};
 use crate::pg::boundary;
@@ -20,7 +20,7 @@ use crate::view::table::ViewTable;
 use crate::{monitoring, settings, sql_function};
 use gundb_core::limits::TYPE_BYTES_MAX;
 use gundb_core::schema::Schema;
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::sync::filter::{SCHEMA_STREAM, SYSTEM_STREAM};
 use pgrx::pg_sys::{self, Datum, Oid};
 
 sql_function! {
@@ -179,6 +179,11 @@ fn own_table(name: &str) -> Result<Oid> {
     if name == SYSTEM_STREAM {
         return Err(Error::new(state::WRONG_OBJECT, "the stream of definitions cannot be dropped or detached")
             .hint("To remove gundb from this database: SELECT gundb.uninstall();")
+            .into());
+    }
+    if name == SCHEMA_STREAM && SchemaProgress::read()?.is_some() {
+        return Err(Error::new(state::WRONG_OBJECT, "the stream of schema steps cannot be dropped or detached here")
+            .detail("This site has made or run steps, and knows its place among them by that stream.")
             .into());
     }
     let table = catalog::table_of(name)?;

@@ -26,7 +26,7 @@ pub struct PartitionRange {
 pub struct Detached {
     pub table: Oid,
     /// Names of the key's columns.
-    key: Vec<String>,
+    pub key: Vec<String>,
 }
 
 /// Returns false for an extension before 0.5.0.

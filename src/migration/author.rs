@@ -7,11 +7,12 @@ use crate::error::{Error, Result, state};
 use crate::migration::entries::Body;
 use crate::migration::plan::{Plan, starting_at};
 use crate::migration::role::{self, Role};
-use crate::migration::script::{self, Runner};
-use crate::pg::{boundary, spi, wal};
+use crate::migration::{script, status};
+use crate::pg::{boundary, partition, spi, wal};
 use crate::sql_function;
-use crate::state::step::{Draft, Part, ShapedTable};
+use crate::state::step::{self, Draft, Part, Runner, ShapedTable};
 use crate::state::transaction;
+use crate::tracking::partitions::hidden;
 use gundb_core::migration::{Entry, Kind, Next, TableChange, hash};
 use pgrx::pg_sys::{Datum, Oid};
 use std::cell::RefCell;
@@ -31,14 +32,14 @@ sql_function! {
         require_all_steps(&plan)?;
         begin_step()?;
         run_here(&part)?;
-        add_to_step(part);
+        add_to_step(part)?;
         Ok(Datum::from(plan.position().number + 1))
     }
 }
 
 /// Raises an error unless the caller may append an entry.
 pub fn lock_as_author(what: &str) -> Result<Plan> {
-    if script::running().is_some() {
+    if step::running().is_some() {
         return Err(Error::new(state::WRONG_STATE, format!("cannot {what} within a script")).into());
     }
     if wal::is_in_recovery() {
@@ -117,21 +118,27 @@ pub fn begin_step() -> Result<()> {
 }
 
 /// Adds statements that have succeeded, and whose role may make steps.
-pub fn add_to_step(part: Part) {
+pub fn add_to_step(part: Part) -> Result<()> {
+    if part.statements.iter().any(|statement| script::has_bounds_by_clock(statement)) {
+        let message = "these bounds depend on the time, so followers that run the step later get other partitions";
+        boundary::warning_with_hint(message, "Write them as constants.")?;
+    }
     transaction::with(|t| t.step.get_or_insert_default().parts.push(part));
+    Ok(())
 }
 
 /// Appends the transaction's step, after the events of its rows.
 pub fn before_commit() -> Result<()> {
-    let Some(mut draft) = transaction::with(|t| t.step.take()) else { return Ok(()) };
-    NO_LISTS.with_borrow(|known| draft.written.retain(|table| !known.contains(table)));
-    if draft.parts.is_empty() && draft.written.is_empty() {
+    let Some(draft) = transaction::with(|t| t.step.take()) else { return Ok(()) };
+    let unknown =
+        NO_LISTS.with_borrow(|known| Vec::from_iter(draft.written.iter().copied().filter(|it| !known.contains(it))));
+    if draft.parts.is_empty() && unknown.is_empty() {
         return Ok(());
     }
     spi::with_latest_snapshot(|| {
         let is_due = catalog::find_extension()?.is_some()
             && catalog::has_schema_notes()?
-            && (!draft.parts.is_empty() || has_written_list(&draft.written)?);
+            && (!draft.parts.is_empty() || has_written_list(&unknown)?);
         if is_due { append_step(*draft) } else { Ok(()) }
     })
 }
@@ -152,7 +159,7 @@ fn has_written_list(tables: &[Oid]) -> Result<bool> {
     Ok(false)
 }
 
-fn append_step(Draft { parts, before, .. }: Draft) -> Result<()> {
+fn append_step(Draft { parts, before, written, emptied }: Draft) -> Result<()> {
     role::lock()?;
     let mut lists = catalog::migration_lists()?;
     let sent = SentLists(hash(&catalog::to_json(&lists)?));
@@ -164,15 +171,30 @@ fn append_step(Draft { parts, before, .. }: Draft) -> Result<()> {
     }
     let plan = Plan::read()?;
     require_all_steps(&plan)?;
+    if status::has_followers(plan.role.own)? {
+        warn_of_written_rows(&written)?;
+    }
     let tables = before.map(changes_since).transpose()?.unwrap_or_default();
-    starting_at(plan.entries.append(
-        Kind::Step,
-        plan.position(),
-        tables,
-        &Body { parts, lists, afterwards: Vec::new() },
-    )?)
-    .write()?;
+    let body = Body { parts, lists, emptied: hidden::named_among(emptied, false)?, ..Body::default() };
+    starting_at(plan.entries.append(Kind::Step, plan.position(), tables, &body)?).write()?;
     sent.write()
+}
+
+/// Recording takes no statement that writes rows, so a migration of data is incomplete at the followers.
+fn warn_of_written_rows(written: &[Oid]) -> Result<()> {
+    let roots = written.iter().map(|table| partition::root(*table)).collect::<Result<Vec<_>>>()?;
+    for table in catalog::shaped_tables()?.into_iter().filter(|table| roots.contains(&table.oid)) {
+        let (fault, hint) = if catalog::is_tracked(table.oid)? {
+            let hint = "If those need the change too, give it to gundb.migrate(), which runs it at each site.";
+            ("without the rows that followers have yet to send", hint)
+        } else if catalog::schema_table(table.oid)?.is_some_and(|it| it.why_local.is_none()) {
+            ("only at this site", "Its rows reach the followers once it is tracked, for which it needs a key.")
+        } else {
+            continue;
+        };
+        boundary::warning_with_hint(format!("this migration has written table {} {fault}", table.name), hint)?;
+    }
+    Ok(())
 }
 
 fn changes_since(before: Vec<ShapedTable>) -> Result<BTreeMap<String, TableChange>> {

@@ -14,6 +14,7 @@ use crate::tracking::options::declare::for_each_table;
 use gundb_core::migration::{Kind, TableChange, hash};
 use gundb_core::tracked::options::TableOptions;
 use serde_json::json;
+use std::collections::BTreeMap;
 
 sql_function! {
     /// `publish_schema(dump, step)`
@@ -24,7 +25,8 @@ sql_function! {
             return Err(Error::new(state::SERIALIZATION, "a step was made since the dump began").hint("Dump again.").into());
         }
         let parts = vec![script::parse(call.required(call.text(0), "dump")?)?];
-        let body = Body { parts, lists: catalog::migration_lists()?, afterwards: local_options(&plan.role)? };
+        let (lists, afterwards) = (catalog::migration_lists()?, local_options(&plan.role)?);
+        let body = Body { parts, lists, afterwards, detached: detached_tables()?, ..Body::default() };
         warn_of_local_rows()?;
         warn_of_hidden_ranges()?;
         let new = (plan.position(), hash(&catalog::to_json(&body)?));
@@ -35,6 +37,17 @@ sql_function! {
         starting_at(plan.entries.append(Kind::Dump, plan.position(), tables, &body)?).write()?;
         Ok(ret::bool(true))
     }
+}
+
+fn detached_tables() -> Result<BTreeMap<String, (String, Vec<String>)>> {
+    let (tables, mut all) = (catalog::shaped_tables()?, BTreeMap::new());
+    for (_, stream) in catalog::tracked_tables()? {
+        for detached in catalog::detached_tables(Some(&stream))? {
+            let table = tables.iter().find(|table| table.oid == detached.table);
+            all.extend(table.map(|table| (table.name.clone(), (stream.clone(), detached.key))));
+        }
+    }
+    Ok(all)
 }
 
 /// Names the tables with rows that a new site does not get, except the sessions and queues of frameworks.

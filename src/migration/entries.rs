@@ -6,7 +6,7 @@ use crate::catalog::{self, STEP_MADE, STEP_REPLACED, SignedHead, to_json};
 use crate::error::{Error, Result, state};
 use crate::log::run;
 use crate::replication::keyring;
-use crate::state::step::Part;
+use crate::state::step::{NamedRange, Part};
 use gundb_core::SiteId;
 use gundb_core::migration::{Entry, Head, Kind, Position, TableChange, hash};
 use gundb_trust::Key;
@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 /// The SQL of an entry.
-#[derive(Serialize, Deserialize)]
+#[derive(Serialize, Deserialize, Default)]
 pub struct Body {
     pub parts: Vec<Part>,
     /// All rows of the frameworks' lists of migrations as JSON, by table, if any has changed.
@@ -25,6 +25,12 @@ pub struct Body {
     /// Statements of a dump that run once its tables have joined.
     #[serde(default)]
     pub afterwards: Vec<String>,
+    /// Ranges whose partitions a step has removed without hiding them.
+    #[serde(default)]
+    pub emptied: Vec<NamedRange>,
+    /// The tables of a dump that were partitions, each with the stream and the key of its former root.
+    #[serde(default)]
+    pub detached: BTreeMap<String, (String, Vec<String>)>,
 }
 
 impl Body {

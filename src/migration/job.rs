@@ -6,10 +6,12 @@ use crate::error::{Error, Failure, Result, state};
 use crate::migration::entries::Body;
 use crate::migration::plan::{Duty, Job, Plan, starting_at};
 use crate::migration::role::{self, Role};
-use crate::migration::script::{self, Runner, excerpt, execute};
+use crate::migration::script::{self, excerpt, execute};
 use crate::pg::parser::{self, Statement, Target};
 use crate::pg::{activity, guc, subtransaction};
+use crate::state::step::Runner;
 use crate::state::transaction;
+use crate::tracking::partitions::{hidden, reveal};
 use gundb_core::migration::{Entry, Kind};
 use std::ffi::CString;
 
@@ -81,7 +83,8 @@ impl Attempt {
 
     /// Returns the statements that are left for later.
     fn run_body(&mut self, entry: &Entry, is_dump: bool) -> Result<Vec<String>> {
-        let Body { parts, lists, afterwards } = Body::of(entry)?;
+        let Body { parts, lists, afterwards, emptied, detached } = Body::of(entry)?;
+        let emptied = hidden::named_among(emptied, false)?;
         let total: usize = parts.iter().map(|part| part.statements.len()).sum();
         for part in &parts {
             script::run(part, Runner::Follower, |text| {
@@ -97,6 +100,11 @@ impl Attempt {
             })?;
         }
         self.statement = None;
+        // The author has not meant to hide rows that it had yet to hear of.
+        hidden::named_among(emptied, true)?.iter().try_for_each(reveal::without_partition)?;
+        for table in if is_dump { catalog::shaped_tables()? } else { Vec::new() } {
+            detached.get(&table.name).map_or(Ok(()), |(stream, key)| catalog::note_detached(table.oid, stream, key))?;
+        }
         catalog::replace_migration_lists(&lists).map(|()| afterwards)
     }
 
@@ -167,7 +175,7 @@ fn confirm(job: &Job) -> Result<Plan> {
     let plan = Plan::read()?;
     let is_due = match &job.entry {
         // These two have changed the facts from which they were chosen.
-        None => plan.role.following.is_some(),
+        None => plan.role.following.is_some() || plan.role.author() == Some(plan.role.own),
         Some(entry) if entry.head.kind == Kind::Dump => {
             plan.progress.is_none() && plan.role.followed() == Some(entry.site) && !plan.is_revoked(entry.site)?
         }

@@ -8,6 +8,7 @@ use crate::migration::role::{self, Role};
 use crate::pg::scan::Visibility;
 use crate::pg::spi;
 use crate::replication::keyring;
+use crate::tracking::schema::rules::Rules;
 use gundb_core::migration::{Entry, Next, Position, Steps};
 use gundb_core::sync::filter::{SCHEMA_STREAM, is_permanent};
 use gundb_core::{SiteId, StreamId, quantity};
@@ -118,12 +119,17 @@ impl Plan {
             ));
         }
         let steps = self.steps(author);
-        let stage = match (&self.progress, &self.role.following) {
+        let (stage, start) = match (&self.progress, &self.role.following) {
             (None, Some(_)) => return self.first_duty(&steps),
-            (progress, _) => progress.as_ref().map(|progress| progress.stage).unwrap_or_default(),
+            (progress, _) => progress.as_ref().map(|progress| (progress.stage, progress.start)).unwrap_or_default(),
         };
         let next = self.next_step(&steps)?;
         let tracks_first = match (stage, &next) {
+            // A restored author must not begin a table anew whose history has yet to come back.
+            _ if self.role.following.is_none() => {
+                let has_run_own = stage == SchemaStage::Untracked && self.role.author() == Some(self.role.own);
+                has_run_own && !unjoined_tables(&steps, start)?.is_empty()
+            }
             (SchemaStage::Loaded, Duty::Run(job)) => self.has_failed(job),
             (SchemaStage::Loaded | SchemaStage::Untracked, _) => true,
             (SchemaStage::Tracked, Duty::Nothing | Duty::Held) => {
@@ -131,7 +137,7 @@ impl Plan {
             }
             (SchemaStage::Tracked, _) => false,
         };
-        if tracks_first && self.role.following.is_some() { self.job(None) } else { Ok(next) }
+        if tracks_first { self.job(None) } else { Ok(next) }
     }
 
     fn next_step(&self, steps: &Steps) -> Result<Duty> {
@@ -174,7 +180,9 @@ impl Plan {
             return Ok(catalog::confined_role(&following.owner)?.map_or_else(Duty::Stop, run));
         }
         let owner = match catalog::schema_owners()?.as_slice() {
-            _ if entry.map(has_own_signature).transpose()? != Some(true) => Err("another key has signed it".to_owned()),
+            _ if entry.map(has_own_signature).transpose()? == Some(false) => {
+                Err("another key has signed it".to_owned())
+            }
             [owner] => catalog::confined_role(owner)?,
             _ => Err("the tracked tables have several owners".to_owned()),
         };
@@ -185,7 +193,9 @@ impl Plan {
                  gundb.share_ddl off, then SELECT gundb.follow_schema(NULL, options => '{{\"after\": {number}}}')"
             ))
         };
-        Ok(owner.map_or_else(stop, run))
+        let by_hand =
+            |why| Duty::Stop(format!("it cannot track its new tables, because {why}. Run gundb.track_schema"));
+        Ok(if entry.is_some() { owner.map_or_else(stop, run) } else { owner.map_or_else(by_hand, run) })
     }
 }
 
@@ -205,6 +215,25 @@ pub fn changes_tables(steps: &Steps, start: u32, end: u32) -> bool {
         ends.entry(name).or_insert((&change.before, &change.after)).1 = &change.after;
     }
     ends.values().any(|(before, after)| before != after)
+}
+
+/// Names the tables that steps after `start` have created, and that other sites share without this one.
+pub fn unjoined_tables(steps: &Steps, start: u32) -> Result<Vec<String>> {
+    let changes = steps.iter().filter(|entry| entry.head.after.number >= start).flat_map(|entry| &entry.head.tables);
+    let created = BTreeSet::from_iter(changes.filter(|(_, change)| change.before.is_empty()).map(|(name, _)| name));
+    let mut settled = Vec::from_iter(catalog::tracked_tables()?.into_iter().map(|(table, _)| table));
+    settled.extend(catalog::waiting_tables()?.iter().filter(|table| !table.is_refused).map(|table| table.table));
+    let mut unjoined = Vec::new();
+    for table in catalog::shaped_tables()?.iter().filter(|it| created.contains(&it.name) && !settled.contains(&it.oid))
+    {
+        let place = catalog::qualified_name(table.oid)?;
+        let rules = Rules::read(&place.schema)?;
+        let stream = catalog::stream_name_of_table(table.oid)?;
+        if catalog::tracked_at(&stream)?.is_some() && !rules.is_dropped(&stream) && !rules.skips(&place.table) {
+            unjoined.push(format!("table {} has not joined, and gundb.track_schema there says why", table.name));
+        }
+    }
+    Ok(unjoined)
 }
 
 pub fn starting_at(position: Position) -> SchemaProgress {

@@ -6,11 +6,11 @@ use crate::catalog;
 use crate::error::{Error, Result, state};
 use crate::migration::plan::Plan;
 use crate::migration::role::Role;
-use crate::migration::script::{self, Runner};
-use crate::migration::{author, status};
+use crate::migration::{author, script, status};
 use crate::pg::parser::{self, Statement, Target};
 use crate::pg::{boundary, guc, spi, wal, written};
 use crate::settings;
+use crate::state::step::{self, Runner};
 use crate::state::transaction;
 use crate::tracking::options::ranges;
 use pgrx::pg_sys::{Oid, ProcessUtilityContext};
@@ -60,7 +60,7 @@ impl Recording {
 
 /// Notes a table that a statement has written.
 pub fn note_write(table: Oid) {
-    if settings::share_ddl() == Some(true) || script::running() == Some(Runner::Author) {
+    if settings::share_ddl() == Some(true) || step::running() == Some(Runner::Author) {
         transaction::with(|t| {
             let written = &mut t.step.get_or_insert_default().written;
             written.extend((!written.contains(&table)).then_some(table));
@@ -74,7 +74,7 @@ pub fn before<'a>(
     text: impl Fn() -> &'a str,
     context: ProcessUtilityContext::Type,
 ) -> Result<Option<Recording>> {
-    if let Some(runner) = script::running() {
+    if let Some(runner) = step::running() {
         statement.clear_concurrent();
         if runner == Runner::Follower {
             statement.remove_missing_grantees();
@@ -128,7 +128,7 @@ pub fn after(recording: Recording, statement: Statement, text: &str) -> Result<(
                 );
             }
             refuse_unfit(statement)?;
-            script::part(vec![text.to_owned()]).map(author::add_to_step)
+            script::part(vec![text.to_owned()]).and_then(author::add_to_step)
         })?,
     }
     Ok(())

@@ -5,10 +5,9 @@ use crate::error::{Error, Result, state};
 use crate::pg::guc;
 use crate::pg::parser::{self, Statement};
 use crate::pg::spi::{self, Mode};
-use crate::state::step::Part;
+use crate::state::step::{Part, Runner, Running};
 use crate::tracking::options::home;
 use core::ffi::CStr;
-use std::cell::Cell;
 use std::ffi::CString;
 
 /// Maximum bytes of a script or a dump. With its quoting, it then fits into an event of the default size.
@@ -30,22 +29,6 @@ const SETTINGS: [&CStr; 13] = [
     c"bytea_output",
     c"xmloption",
 ];
-
-/// The site at which a script runs.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Runner {
-    Author,
-    Follower,
-}
-
-thread_local! {
-    static RUNNING: Cell<Option<Runner>> = const { Cell::new(None) };
-}
-
-/// Returns None outside of [`run`].
-pub fn running() -> Option<Runner> {
-    RUNNING.get()
-}
 
 /// Returns statements with the session's settings.
 pub fn part(statements: Vec<String>) -> Result<Part> {
@@ -77,14 +60,7 @@ pub fn parse(script: &str) -> Result<Part> {
 
 /// Calls `each` with the statements of a part, under its settings.
 pub fn run(part: &Part, runner: Runner, mut each: impl FnMut(&str) -> Result<()>) -> Result<()> {
-    struct Running;
-    impl Drop for Running {
-        fn drop(&mut self) {
-            RUNNING.set(None);
-        }
-    }
-    RUNNING.set(Some(runner));
-    let _running = Running;
+    let _running = Running::begin(runner);
     // Its end also takes back all that is set below, or by a statement.
     let _away = home::away();
     for name in SETTINGS {
@@ -96,6 +72,15 @@ pub fn run(part: &Part, runner: Runner, mut each: impl FnMut(&str) -> Result<()>
 
 pub fn execute(statement: &str) -> Result<()> {
     spi::connect_as_caller(|spi| spi.run_once(statement, Mode::Write).map(drop))
+}
+
+/// Returns true if the bounds of a partition name the present time. A step can carry settings, but not a clock.
+pub fn has_bounds_by_clock(statement: &str) -> bool {
+    const WORDS: [&str; 6] = ["now", "today", "tomorrow", "yesterday", "current_date", "localtimestamp"];
+    let text = statement.to_lowercase();
+    let words = Vec::from_iter(text.split(|c: char| !c.is_alphanumeric() && c != '_').filter(|word| !word.is_empty()));
+    let rest = words.windows(2).skip_while(|pair| *pair != ["for", "values"]).map(|pair| pair[1]);
+    rest.take_while(|word| *word != "partition").any(|word| WORDS.contains(&word) || word.ends_with("_timestamp"))
 }
 
 /// Returns the beginning of a statement on one line, without the comments before it.

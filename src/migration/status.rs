@@ -6,12 +6,11 @@ use crate::catalog::{self, StepFailure};
 use crate::error::Result;
 use crate::log::run;
 use crate::migration::entries::Body;
-use crate::migration::plan::{Duty, Job, Plan, abridged, why_missing};
+use crate::migration::plan::{Duty, Job, Plan, abridged, unjoined_tables, why_missing};
 use crate::pg::call::ret;
 use crate::pg::spi;
-use crate::tracking::schema::rules::Rules;
 use crate::{sql_function, trust};
-use gundb_core::migration::{Kind, Position, SCHEMA_REPORTED, Steps};
+use gundb_core::migration::{Kind, Position, SCHEMA_REPORTED};
 use gundb_core::sync::filter::SCHEMA_STREAM;
 use gundb_core::{Hlc, SiteId};
 use pgrx::pg_sys::Datum;
@@ -117,25 +116,6 @@ fn at_rest(plan: &Plan) -> Result<(State, Option<String>)> {
     let mut differences = steps.differences(progress.start, number, &catalog::shapes()?);
     differences.extend(unjoined_tables(&steps, progress.start)?);
     Ok(if differences.is_empty() { (State::Done, None) } else { (State::Differs, Some(abridged(&differences))) })
-}
-
-/// Names the tables that steps after `start` have created, and that other sites share without this one.
-fn unjoined_tables(steps: &Steps, start: u32) -> Result<Vec<String>> {
-    let changes = steps.iter().filter(|entry| entry.head.after.number >= start).flat_map(|entry| &entry.head.tables);
-    let created = BTreeSet::from_iter(changes.filter(|(_, change)| change.before.is_empty()).map(|(name, _)| name));
-    let mut settled = Vec::from_iter(catalog::tracked_tables()?.into_iter().map(|(table, _)| table));
-    settled.extend(catalog::waiting_tables()?.iter().filter(|table| !table.is_refused).map(|table| table.table));
-    let mut unjoined = Vec::new();
-    for table in catalog::shaped_tables()?.iter().filter(|it| created.contains(&it.name) && !settled.contains(&it.oid))
-    {
-        let place = catalog::qualified_name(table.oid)?;
-        let rules = Rules::read(&place.schema)?;
-        let stream = catalog::stream_name_of_table(table.oid)?;
-        if catalog::tracked_at(&stream)?.is_some() && !rules.is_dropped(&stream) && !rules.skips(&place.table) {
-            unjoined.push(format!("table {} has not joined, and gundb.track_schema there says why", table.name));
-        }
-    }
-    Ok(unjoined)
 }
 
 /// Returns true if a site has reported that it runs the steps of this one.

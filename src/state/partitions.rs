@@ -4,7 +4,7 @@
 
 use crate::error::{Error, Result, state};
 use pgrx::pg_sys::{CommandId, HeapTupleData, Oid};
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::rc::Rc;
 
 /// Position of a version of a row in its table.
@@ -34,19 +34,22 @@ pub struct Partitions {
     saved: Vec<(u16, SavedVersions)>,
     /// Versions whose rows a command has moved out, while the trigger of their new partition has yet to fire.
     moving: Vec<(Oid, CommandId, Tid)>,
+    /// The roots and the hashes of the keys whose deletes have become events.
+    pub deleted: BTreeSet<(u32, u64)>,
 }
 
 /// The lengths of the lists at the start of a subtransaction.
 pub struct Savepoint([usize; 3]);
 
 impl Partitions {
-    pub const NONE: Partitions = Partitions { tables: Vec::new(), saved: Vec::new(), moving: Vec::new() };
+    pub const NONE: Partitions =
+        Partitions { tables: Vec::new(), saved: Vec::new(), moving: Vec::new(), deleted: BTreeSet::new() };
 
     /// Returns the number of a partition.
     pub fn number(&mut self, table: Oid) -> Result<u16> {
         match self.tables.iter().rposition(|(other, _)| *other == table) {
-            Some(at) => Ok(at as u16 + 1),
-            None => self.add(table),
+            Some(at) if self.saved(at as u16 + 1).is_none() => Ok(at as u16 + 1),
+            _ => self.add(table),
         }
     }
 

@@ -9,6 +9,7 @@ use crate::error::{Error, Result, state};
 use crate::log::run;
 use crate::pg::scan::Visibility;
 use crate::pg::spi;
+use crate::state::stream;
 use crate::tracking::declarations::own_sites;
 use crate::tracking::first;
 use crate::tracking::table::Tracked;
@@ -27,7 +28,8 @@ pub fn awaited_site(tracked: &Tracked) -> Result<Option<SiteId>> {
 
 /// Returns true if the table's history has events of this site.
 pub fn has_own_events(tracked: &Tracked) -> Result<bool> {
-    let clock = with_stream(tracked.stream_table()?, |_, stream| clock_of(stream, Visibility::Latest))?;
+    let Some(history) = stream::table_by_name(&tracked.stream)? else { return Ok(false) };
+    let clock = with_stream(history, |_, stream| clock_of(stream, Visibility::Latest))?;
     let own = own_sites()?;
     Ok(clock.iter().any(|head| own.contains(&head.site)))
 }
@@ -48,6 +50,7 @@ pub fn before_write(tracked: &Tracked) -> Result<()> {
 
 /// Declares this site as the origin of a blank copy.
 pub fn make_own(tracked: &Tracked) -> Result<()> {
+    tracked.stream_table()?;
     if !has_own_events(tracked)? {
         release_dumped_bounds(tracked)?;
     }

@@ -5,9 +5,9 @@
 //!
 //! Unsafe: tuples.
 
-use crate::catalog::RowEvent;
+use crate::catalog::{self, RowEvent};
 use crate::error::{Result, internal};
-use crate::pg::boundary::check_interrupts;
+use crate::pg::boundary::{check_interrupts, warning_with_hint};
 use crate::settings;
 use crate::state::changes::{First, Origin, TableChanges};
 use crate::state::partitions::Tid;
@@ -236,6 +236,11 @@ impl<'a> Writer<'a> {
                 if self.expected_at(&key).is_some_and(Option::is_none) {
                     return Ok(());
                 }
+                if self.tracked.is_partitioned {
+                    transaction::with(|t| {
+                        t.changes.partitions.deleted.insert((self.tracked.table.to_u32(), hash(&key)))
+                    });
+                }
                 let later = self.other_key(i, i + 1, KeyChange::Added)?;
                 self.push(changes, number, RowEvent::new(DELETED, key, "{}".to_owned()), later.map(|key| (BECAME, key)))
             }
@@ -264,6 +269,9 @@ impl<'a> Writer<'a> {
         series::refuse_outdated(self.tracked, None, row)?;
         // SAFETY: a row of the table.
         let key = unsafe { self.content.key(row)? };
+        if self.tracked.is_partitioned && self.expected.is_none() {
+            self.warn_of_broken_move(&key)?;
+        }
         let (kind, before) = match self.expected_at(&key) {
             Some(Some(told)) => (UPDATED, Before::Expected(told)),
             _ => (INSERTED, Before::Nothing),
@@ -273,6 +281,21 @@ impl<'a> Writer<'a> {
         data.map_or(Ok(()), |data| {
             self.push(changes, number, RowEvent::new(kind, key, data), former.map(|key| (WAS, key)))
         })
+    }
+
+    /// Warns once if a row comes back whose delete this transaction had to write early.
+    fn warn_of_broken_move(&self, key: &str) -> Result<()> {
+        let table = self.tracked.table;
+        if !transaction::with(|t| t.changes.partitions.deleted.contains(&(table.to_u32(), hash(key)))) {
+            return Ok(());
+        }
+        transaction::with(|t| t.changes.partitions.deleted.retain(|(other, _)| *other != table.to_u32()));
+        let label = catalog::quoted_table(table)?;
+        warning_with_hint(
+            format!("rows of table {label} are deleted and inserted anew at all sites, instead of being moved"),
+            "Changes that other sites have made meanwhile can be lost, and sums can count twice; see gundb.conflict. \
+             Between the DELETE and the INSERT of a move, change only partitions.",
+        )
     }
 
     fn updated(&mut self, changes: &TableChanges, number: usize, before: &Row, row: &Row) -> Result<()> {

@@ -19,6 +19,7 @@ use crate::tracking::key::key_places;
 use crate::tracking::keys::{self, Turn};
 use crate::tracking::options::{ranges, series};
 use crate::tracking::partitions::ddl::{self as partitions, Task};
+use crate::tracking::partitions::hidden;
 use crate::tracking::statement::{self, Statement};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::unfinished::{are_written, unfinished_tables};
@@ -68,7 +69,7 @@ pub unsafe fn before(node: *const pg_sys::Node, is_subcommand: bool) -> Result<O
         return Ok(None);
     }
     // SAFETY: the caller's promise.
-    let Some(statement) = (unsafe { statement::read(node)? }) else { return Ok(None) };
+    let Some(mut statement) = (unsafe { statement::read(node)? }) else { return Ok(None) };
     let function = catalog::find_extension()?.map(|extension| extension.track_function);
     let Some(function) = function.filter(|function| *function != Oid::INVALID) else { return Ok(None) };
     if let Some(stream) = statement.tracks.as_ref().filter(|_| !spi::is_own_ddl()) {
@@ -94,6 +95,15 @@ pub unsafe fn before(node: *const pg_sys::Node, is_subcommand: bool) -> Result<O
         if catalog::is_tracked(*relative)? {
             return Err(refusal::made_unfit(*relative, "it would be part of an inheritance tree")?.into());
         }
+    }
+    let mut locked = Vec::new();
+    loop {
+        let tables = spi::with_latest_snapshot(|| partitions::lock(&statement))?;
+        if core::mem::replace(&mut locked, tables) == locked {
+            break;
+        }
+        // SAFETY: the caller's promise.
+        statement = unsafe { statement::read(node)? }.unwrap_or(statement);
     }
     let tasks = spi::with_latest_snapshot(|| partitions::before(&statement))?;
     let tasks = (!tasks.is_empty()).then(|| {
@@ -195,6 +205,8 @@ pub fn after(Afterwards { altered, rewrites, guards_keys, sequence, tasks }: Aft
     sums::tell_of_checks(Some(&before), &now)?;
     if now.declarations.is_shared()? {
         refuse_new_values(&before, &now, &statement)?;
+    } else if !statement.computed.is_empty() {
+        hidden::refuse_computing(&now)?;
     }
     if let Some(history) = stream::table_by_name(&now.stream)? {
         if statement.changes_owner {

@@ -194,3 +194,12 @@ pub fn stream_for(name: String) -> Result<String> {
         _ => Ok(name),
     }
 }
+
+/// Returns true if this site has tracked a table only after the backup from which it was restored. Whatever table has
+/// that name now has never had the rows of the history.
+pub fn has_come_back(stream: &str) -> Result<bool> {
+    // Versions that declare no types keep no notes on columns either.
+    Ok(Declarations::read(stream)?.own_layout()?.is_some_and(|layout| !layout.types.is_empty())
+        && catalog::notes_columns()?
+        && catalog::column_bases(stream)?.is_empty())
+}

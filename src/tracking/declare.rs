@@ -15,7 +15,9 @@ use crate::state::appending::is_appending;
 use crate::state::{drop_permission, stream, transaction};
 use crate::tracking::begin::Snapshot;
 use crate::tracking::column::Column;
-use crate::tracking::declarations::{Choices, Declarations, declare_choices, declare_name, own_sites, stream_for};
+use crate::tracking::declarations::{
+    Choices, Declarations, declare_choices, declare_name, has_come_back, own_sites, stream_for,
+};
 use crate::tracking::first::{self, Proposals};
 use crate::tracking::options::{follow, series};
 use crate::tracking::partitions::reveal;
@@ -24,7 +26,7 @@ use crate::tracking::rows::with_relation;
 use crate::tracking::stage::{self, Arguments};
 use crate::tracking::table::Tracked;
 use crate::tracking::unfinished::{are_written, refuse_unfinished};
-use crate::tracking::{begin, blank, capture, defaults, join, keys, merge, sums, sync, table, untracked};
+use crate::tracking::{begin, blank, capture, defaults, followers, join, keys, merge, sums, sync, table, untracked};
 use crate::types::stream_name;
 use crate::view::build::clock_of;
 use crate::view::lock;
@@ -79,7 +81,7 @@ pub fn track(table: Oid, options: &Options) -> Result<Tracked> {
     let before = table::find(table)?;
     let tracked = match before.clone() {
         Some(blank) if blank::awaited_site(&blank)?.is_some() => {
-            resume(table, &blank.stream, blank.stream_table()?, options)?
+            resume(table, &blank.stream, history_of_blank(&blank)?, options)?
         }
         Some(blank) if blank.is_blank() && options.only_join && !blank::has_own_events(&blank)? => {
             return Err(not_arrived(&blank.stream).into());
@@ -154,7 +156,8 @@ fn begin(table: Oid, name: &str, options: &Options) -> Result<Tracked> {
     start_afresh(tracked)
 }
 
-/// Tracks a table whose history exists. If other sites share it, the table follows the history; else the other way.
+/// Tracks a table whose history exists. If other sites share it or have brought it back, the table follows the history;
+/// else the other way.
 fn resume(table: Oid, name: &str, stream_table: Oid, options: &Options) -> Result<Tracked> {
     lock::briefly(&[lock::writers(table)?, vec![lock::readers(stream_table)]].concat(), || Ok(()))?;
     let (declarations, own, blank) = (Declarations::read(name)?, own_sites()?, table::find(table)?);
@@ -172,6 +175,7 @@ fn resume(table: Oid, name: &str, stream_table: Oid, options: &Options) -> Resul
     index(stream_table)?;
     let origin = origin.map_or_else(run::site, Ok)?;
     let has_members = declarations.layouts(Some(origin)).any(|(site, _)| !own.contains(site));
+    let joins = has_members || has_events_of_others(stream_table, &own)? || has_come_back(name)?;
     let Arguments { values: arguments, doubt } =
         stage::arguments_among(table, name, &declarations.layouts_of(Some(origin)), blank.as_deref())?;
     if let Some(doubt) = doubt.filter(|_| has_members && !options.theirs) {
@@ -183,7 +187,7 @@ fn resume(table: Oid, name: &str, stream_table: Oid, options: &Options) -> Resul
     }
     as_table_owner(table, || catalog::create_track_triggers(table, stream_table, &tracked.arguments))?;
     reveal::after_pause(&tracked)?;
-    if has_members || has_events_of_others(stream_table, &own)? {
+    if joins {
         let only_here = tracked.columns.iter().filter(|column| !declarations.knows(&column.declared));
         join::give_rows(&tracked, &first::properties(only_here), options.theirs)?;
         merge::rewrite_all(&tracked, None)?;
@@ -230,6 +234,7 @@ fn again(table: Oid, stream_table: Oid, options: &Options) -> Result<Tracked> {
         first::publish(&before, origin, Proposals::new())?;
     }
     // Otherwise values that are about to give way would become events.
+    reveal::after_restore(&*first::reread(&before)?)?;
     first::rewrite_stale(&*first::reread(&before)?)?;
     before = first::reread(&before)?;
     let (declarations, arguments) = (&before.declarations, before.arguments.clone());
@@ -360,7 +365,7 @@ fn history_of_table(table: Oid, name: &str) -> Result<Option<Oid>> {
     };
     let taken = Error::new(state::DUPLICATE_OBJECT, format!("stream \"{name}\" already exists"))
         .hint(format!("Give the table's events {use_another}"));
-    let has_come = tracked_at.is_some() && Declarations::read(name)?.origin.is_none();
+    let has_come = tracked_at.is_some() && Declarations::read(name)?.origin.is_none() || has_come_back(name)?;
     let is_history = catalog::is_history(stream_table)?;
     if !is_history && !has_come || catalog::table_tracked_by(name)?.is_some() {
         return Err(taken.into());
@@ -369,6 +374,18 @@ fn history_of_table(table: Oid, name: &str) -> Result<Option<Oid>> {
         return Err(taken.detail("It is the history of an earlier table of another owner.").into());
     }
     Ok(Some(stream_table))
+}
+
+/// A dump that has travelled brings no histories, and that of an empty table has no event to bring it.
+fn history_of_blank(blank: &Tracked) -> Result<Oid> {
+    if let Some(history) = stream::table_by_name(&blank.stream)? {
+        return Ok(history);
+    }
+    as_owner(catalog::lock_streams)?;
+    if is_on_its_way(&blank.stream)? {
+        return create_stream(blank.table, &blank.stream);
+    }
+    stream::table_by_name(&blank.stream)?.ok_or_else(|| not_arrived(&blank.stream).into())
 }
 
 /// Returns true if another site's table was declared here, and its stream has no table only because no event has come.
@@ -406,6 +423,7 @@ sql_function! {
         catalog::delete_late_rows(Some(table))?;
         catalog::clear_contested(Some(table))?;
         untracked::note(table, &tracked.stream)?;
+        followers::warn_of_local("the table is untracked")?;
         Ok(call.void())
     }
 }

@@ -5,12 +5,13 @@ use crate::monitoring::may_quote;
 use crate::pg::call::ret;
 use crate::pg::scan::Visibility;
 use crate::pg::{partition, spi};
+use crate::state::stream;
 use crate::tracking::declarations::own_sites;
 use crate::tracking::histories::{Histories, with_histories};
 use crate::tracking::options::health::Findings;
 use crate::tracking::partitions::hidden;
 use crate::tracking::table::{self, Tracked};
-use crate::tracking::{blank, clashes, first, keys, reach, refusal, stage};
+use crate::tracking::{blank, clashes, first, followers, keys, reach, refusal, stage};
 use crate::view::build::clock_of;
 use crate::{catalog, sql_function};
 use gundb_core::SiteId;
@@ -40,11 +41,13 @@ pub fn check() -> Result<Finding> {
 fn all_problems() -> Result<Vec<Problem>> {
     let own = own_sites()?;
     let (mut all, mut of_options) = (Vec::new(), Findings::default());
-    for (table, _) in catalog::tracked_tables()? {
+    for (table, name) in catalog::tracked_tables()? {
         let mut found = Vec::new();
         if !partition::tree(table)?.into_iter().all(|one| partition::try_lock(one, pg_sys::AccessShareLock)) {
             let label = catalog::quoted_table(table)?;
             found.push(Problem::locked(format!("Table {label} is locked and cannot be checked now.")));
+        } else if stream::table_by_name(&name)?.is_none() {
+            found.push(missing_history(table, &name)?);
         } else if let Some(tracked) = table::find(table)? {
             found.extend(failure(table)?);
             spi::as_table_owner(table, || {
@@ -60,6 +63,14 @@ fn all_problems() -> Result<Vec<Problem>> {
     all.extend(of_options.finish()?);
     crate::tracking::schema::drift::problems(&mut all)?;
     Ok(all)
+}
+
+fn missing_history(table: pg_sys::Oid, stream: &str) -> Result<Problem> {
+    let label = catalog::quoted_table(table)?;
+    let message = format!("Table {label} cannot be written, since this site lacks its stream {stream}.");
+    Ok(Problem::critical(Code::TableFailing, message)
+        .advise("If another site has the stream, let it pass the filters.")
+        .command("To keep the table local, run", call("untrack_table", &label)))
 }
 
 /// Returns the problem of a table that the worker cannot maintain.
@@ -215,7 +226,7 @@ fn column_problems(tracked: &Tracked, label: &str, found: &mut Vec<Problem>) -> 
             );
             let remedy = "Run the missing migration here. If there is none, rename the column, add it again, and copy \
                           the values that you want to keep.";
-            found.push(Problem::warning(Code::ColumnReplaced, message).advise(remedy));
+            found.push(Problem::warning(Code::ColumnReplaced, message).advise(followers::advice_or(remedy)?));
         }
     }
     Ok(())
@@ -252,7 +263,7 @@ fn orphans(tracked: &Tracked, label: &str) -> Result<Option<Problem>> {
         Some(count) => {
             let rows = quantity(count, "row");
             let message = format!("A foreign key of {label} is broken in {rows}, so a dump cannot restore it.");
-            let lead = "Revert the delete of the parent, or change or forget the rows that this lists:";
+            let lead = "Unless the parent is in gundb.pending, revert its delete, or change or forget the rows that this lists:";
             Some(Problem::warning(Code::Orphans, message).figure("rows", count).command(lead, list))
         }
         None => {

@@ -9,6 +9,7 @@ use crate::tracking::column::Column;
 use crate::tracking::content::{Before, Content, Row};
 use crate::tracking::conversion::{loses, shown};
 use crate::tracking::first::{self, Proposals};
+use crate::tracking::partitions::hidden;
 use crate::tracking::table::Tracked;
 use crate::tracking::told::{ANYTHING_ELSE, ExpectedRow, own_text, told};
 use crate::tracking::{defaults, merge, sync};
@@ -65,7 +66,7 @@ enum Cast {
 }
 
 /// Compares the columns whose type has changed with their events. `computed` are the names of those with an expression
-/// in USING. Returns false if keys have changed.
+/// in USING. Returns false if keys of a shared table have changed.
 pub fn follow_types(before: &Tracked, now: &Tracked, computed: &[String]) -> Result<bool> {
     let pair = |(number, new): (usize, &'_ Column)| {
         let old = before.columns.iter().position(|old| old.place == new.place)?;
@@ -82,7 +83,7 @@ pub fn follow_types(before: &Tracked, now: &Tracked, computed: &[String]) -> Res
     let (is_shared, mut outdated, mut has_same_keys) = (now.declarations.is_shared()?, Vec::new(), true);
     sync::appending_for_each_key(now, |content, key, row, history| {
         let Some((row, events)) = row.zip(history.row().map(|row| told(now, &row))) else {
-            has_same_keys &= row.is_none() || !is_shared || changed.iter().all(|(new, _)| !now.key.contains(new));
+            has_same_keys &= row.is_none() || changed.iter().all(|(new, _)| !now.key.contains(new));
             return Ok(None);
         };
         let mut written: ExpectedRow = vec![None; events.len()];
@@ -106,7 +107,11 @@ pub fn follow_types(before: &Tracked, now: &Tracked, computed: &[String]) -> Res
     if !outdated.is_empty() {
         merge::rewrite(now, outdated, &first::properties(changed.iter().map(|(number, _)| &now.columns[*number])))?;
     }
-    Ok(has_same_keys)
+    if !has_same_keys && !is_shared {
+        hidden::refuse_computing(now)?;
+        sync::write(now, &[])?;
+    }
+    Ok(has_same_keys || !is_shared)
 }
 
 fn judge(content: &mut Content, number: usize, new: &Column, old: &Column, json: &str, row: &Row) -> Result<Cast> {

@@ -36,6 +36,7 @@
 //! | `untracked` | tables that are no longer tracked, and may have forgotten rows |
 //! | `past`, `inspect` | earlier states; checks |
 //! | `conflicts`, `overlaps`, `health` | writes that lost; transactions that overlap; other problems |
+//! | `followers` | warnings and advice where a schema travels |
 //! | `check`, `mend`, `lookup` | steps of the self-check; ending its differences; rows by key and by block |
 
 mod begin;
@@ -59,6 +60,7 @@ pub mod declare;
 mod defaults;
 pub mod events;
 mod first;
+mod followers;
 pub mod forget;
 pub mod health;
 pub mod histories;

@@ -5,6 +5,7 @@
 //!
 //! Unsafe: trigger data, tuples.
 
+use crate::catalog;
 use crate::error::{Result, internal};
 use crate::pg::partition::Partition;
 use crate::settings;
@@ -139,6 +140,10 @@ impl RowChange<'_> {
         };
         if !settings::with_context(add) {
             return Ok(());
+        }
+        if self.partition.is_some() {
+            // The commit needs the root. Until then a DETACH could take it, and wait for this partition.
+            catalog::lock(self.tracked.table, pg_sys::AccessShareLock)?;
         }
         // SAFETY: a row trigger's data. The checks may have brought newer declarations.
         let (tracked, _) = unsafe { table::of_trigger(self.trigger)? };

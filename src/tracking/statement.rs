@@ -25,6 +25,8 @@ pub struct Statement {
     pub partition: Option<PartitionChange>,
     /// True if it may drop columns of tables that it does not name.
     pub cascades: bool,
+    /// True if it may drop tables that it does not name, other than their partitions.
+    pub takes_tables_along: bool,
     pub drops_tables: bool,
     /// The stream that it makes a table track, by creating gundb's trigger as a dump does.
     pub tracks: Option<String>,
@@ -37,6 +39,8 @@ pub struct Statement {
     pub sequence: Option<Oid>,
     /// Further tables that it makes parents or partitions.
     pub relatives: Vec<Oid>,
+    /// The targets of the foreign keys that it adds.
+    pub referenced: Vec<Oid>,
     /// True if it may give a table code of a user's: a trigger, rule or index.
     pub adds_code: bool,
     /// The table and the name of the policy that it creates.
@@ -58,6 +62,12 @@ pub enum PartitionChange {
 
 const TABLE_OR_INDEX: [pg_sys::ObjectType::Type; 2] =
     [pg_sys::ObjectType::OBJECT_TABLE, pg_sys::ObjectType::OBJECT_INDEX];
+
+/// Kinds of objects whose DROP ... CASCADE takes no partition away from its table.
+const SPARES_TABLES: [pg_sys::ObjectType::Type; 7] = {
+    use pg_sys::ObjectType::*;
+    [OBJECT_TABLE, OBJECT_VIEW, OBJECT_MATVIEW, OBJECT_INDEX, OBJECT_SEQUENCE, OBJECT_TRIGGER, OBJECT_FUNCTION]
+};
 
 const REWRITES_PARTITION: &[pg_sys::AlterTableType::Type] = &[
     pg_sys::AlterTableType::AT_SetLogged,
@@ -95,6 +105,7 @@ pub unsafe fn read(node: *const pg_sys::Node) -> Result<Option<Statement>> {
                     if command.subtype == pg_sys::AlterTableType::AT_AddInherit {
                         it.relatives.extend(relation(command.def.cast())?);
                     }
+                    it.referenced.extend(referenced(command.def)?);
                     it.rewrites_partition |= REWRITES_PARTITION.contains(&command.subtype);
                     if let Some(parent) = it.altered.filter(|parent| partition::is_partitioned(*parent))
                         && let Some(statement) = of_partition(parent, command)?
@@ -157,6 +168,7 @@ pub unsafe fn read(node: *const pg_sys::Node) -> Result<Option<Statement>> {
             T_DropStmt => {
                 let node = &*node.cast::<pg_sys::DropStmt>();
                 it.cascades = node.behavior == pg_sys::DropBehavior::DROP_CASCADE;
+                it.takes_tables_along = it.cascades && !SPARES_TABLES.contains(&node.removeType);
                 if node.removeType == pg_sys::ObjectType::OBJECT_TABLE {
                     it.drops_tables = true;
                     let names = elements(node.objects)
@@ -164,12 +176,25 @@ pub unsafe fn read(node: *const pg_sys::Node) -> Result<Option<Statement>> {
                     it.tables = Some(names.filter_map(|name| relation(name).transpose()).collect::<Result<_>>()?);
                 }
             }
-            T_DropOwnedStmt => it.cascades = true,
+            T_DropOwnedStmt => (it.cascades, it.takes_tables_along) = (true, true),
             T_AlterTypeStmt | T_AlterEnumStmt | T_AlterOwnerStmt | T_ReassignOwnedStmt => {}
             _ => return Ok(None),
         }
     }
     Ok(Some(it))
+}
+
+/// Returns the tables to which a new constraint or column refers. CREATE TABLE adds its foreign keys by ALTER TABLE.
+unsafe fn referenced(node: *mut pg_sys::Node) -> Result<Vec<Oid>> {
+    // SAFETY: each node is read as what its tag says.
+    unsafe {
+        let constraints = match node.as_ref().map(|node| node.type_) {
+            Some(NodeTag::T_Constraint) => vec![node.cast()],
+            Some(NodeTag::T_ColumnDef) => elements((*node.cast::<pg_sys::ColumnDef>()).constraints).collect(),
+            _ => Vec::new(),
+        };
+        constraints.iter().filter_map(|one| relation((*one.cast::<pg_sys::Constraint>()).pktable).transpose()).collect()
+    }
 }
 
 /// Reads ATTACH or DETACH PARTITION, which is the only command of its statement.
@@ -193,12 +218,12 @@ unsafe fn of_partition(parent: Oid, command: &pg_sys::AlterTableCmd) -> Result<O
     Ok(Some(it))
 }
 
-/// Returns whether the expression of USING is absent, or only casts the column.
+/// Returns whether the expression of USING is absent, only casts the column, or reads it in UTC as arriving values are.
 unsafe fn is_cast_of(mut node: *const pg_sys::Node, column: &CStr) -> bool {
     // SAFETY: each node is read as what its tag says.
     unsafe {
-        while !node.is_null() && (*node).type_ == NodeTag::T_TypeCast {
-            node = (*node.cast::<pg_sys::TypeCast>()).arg;
+        while let Some(inner) = node.as_ref().and_then(|_| operand_of_cast(node)) {
+            node = inner;
         }
         let is_column = |field: *mut core::ffi::c_void| {
             (*field.cast::<pg_sys::Node>()).type_ == NodeTag::T_String
@@ -207,5 +232,23 @@ unsafe fn is_cast_of(mut node: *const pg_sys::Node, column: &CStr) -> bool {
         node.is_null()
             || (*node).type_ == NodeTag::T_ColumnRef
                 && elements((*node.cast::<pg_sys::ColumnRef>()).fields).last().is_some_and(is_column)
+    }
+}
+
+unsafe fn operand_of_cast(node: *const pg_sys::Node) -> Option<*const pg_sys::Node> {
+    // SAFETY: each node is read as what its tag says. The parser makes AT TIME ZONE a call.
+    unsafe {
+        if (*node).type_ != NodeTag::T_FuncCall {
+            return ((*node).type_ == NodeTag::T_TypeCast).then(|| (*node.cast::<pg_sys::TypeCast>()).arg.cast_const());
+        }
+        let call = &*node.cast::<pg_sys::FuncCall>();
+        let name = elements(call.funcname).map(|part| CStr::from_ptr((*part.cast::<pg_sys::String>()).sval));
+        let [zone, operand] = Vec::from_iter(elements(call.args).map(|it| it.cast::<pg_sys::Node>()))[..] else {
+            return None;
+        };
+        let zone = ((*zone).type_ == NodeTag::T_A_Const).then(|| &(*zone.cast::<pg_sys::A_Const>()).val)?;
+        let is_utc = zone.node.type_ == NodeTag::T_String
+            && CStr::from_ptr(zone.sval.sval).to_bytes().eq_ignore_ascii_case(b"UTC");
+        (is_utc && name.eq([c"pg_catalog", c"timezone"])).then_some(operand.cast_const())
     }
 }

@@ -8,7 +8,9 @@ use crate::error::{Error, Result, state};
 use crate::log::restore;
 use crate::pg::{boundary, spi};
 use crate::state::place::{Standing, standing};
+use crate::state::stream;
 use crate::tracking::declare::{self, Options};
+use crate::tracking::partitions::reveal;
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::{blank, first, merge, stage};
 use gundb_core::StreamId;
@@ -39,7 +41,9 @@ pub enum Left {
 pub fn step(tracked: &Tracked, rewrite: Rewrite) -> Result<Left> {
     let is_outdated = tracked.declarations.own_layout()?.is_some_and(|layout| layout.types.is_empty());
     let overrules = !first::to_overrule(tracked).is_empty();
-    let has_work = is_outdated || overrules || first::stale(tracked).next().is_some() || can_join(tracked)?;
+    let is_reattached = !reveal::reattached(tracked)?.is_empty();
+    let has_work =
+        is_outdated || is_reattached || overrules || first::stale(tracked).next().is_some() || can_join(tracked)?;
     if !has_work || !catalog::notes_columns()? {
         return Ok(Left::Nothing);
     }
@@ -52,6 +56,7 @@ pub fn step(tracked: &Tracked, rewrite: Rewrite) -> Result<Left> {
             declare::track(tracked.table, &Options { only_join: true, ..Options::default() }).map(|_| Left::Nothing)
         }
         Some(origin) if is_outdated => adopt(tracked, origin).map(|()| Left::Rewrite(rewrite)),
+        Some(_) if is_reattached => reveal::after_restore(tracked).map(|()| Left::Rewrite(rewrite)),
         Some(_) if overrules => first::amend(tracked).map(|()| Left::Rewrite(rewrite)),
         Some(_) => rewrite_some(tracked, rewrite),
     }
@@ -73,6 +78,7 @@ fn can_join(tracked: &Tracked) -> Result<bool> {
     Ok(tracked.is_blank()
         && tracked.declarations.origins().next().is_some()
         && spi::with_latest_snapshot(catalog::site_if_any)?.is_some()
+        && stream::table_by_name(&tracked.stream)?.is_some()
         && blank::awaited_site(tracked)?.is_some()
         && stage::doubt_of(tracked)?.is_none()
         && catalog::is_empty(tracked.table)?)

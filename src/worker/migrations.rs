@@ -192,7 +192,7 @@ fn update_mark(plan: &Plan, duty: &Duty, mark: Option<OutstandingStep>) -> Resul
     {
         return Ok(false);
     }
-    let new = (matches!(duty, Duty::Run(_) | Duty::Stop(_)) && plan.is_behind()).then_some(open);
+    let new = (matches!(duty, Duty::Run(_) | Duty::Stop(_) | Duty::Held) && plan.is_behind()).then_some(open);
     if new != mark {
         OutstandingStep::replace(mark, new)?;
     }

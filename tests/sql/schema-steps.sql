@@ -27,6 +27,16 @@ SELECT gundb.publish_schema('SELECT 1', 1);
 SELECT gundb.publish_schema('SELECT 1', 1);
 SELECT gundb.set_retention('gundb_schema', '1 day');
 SELECT gundb.forget('gundb_schema', key => 'any');
+SELECT gundb.drop_stream('gundb_schema');
+
+-- Followers would get these otherwise, or not at all.
+BEGIN;
+SELECT FROM gundb.track_schema(options => '{"product": {"check": {"priced": "SELECT FROM product WHERE price < 0"}}}');
+SELECT gundb.migrate($$CREATE TABLE log (day date PRIMARY KEY) PARTITION BY RANGE (day);
+    CREATE TABLE past PARTITION OF log (day DEFAULT now()) FOR VALUES FROM (MINVALUE) TO ('2020-01-01')$$);
+SELECT gundb.migrate('CREATE TABLE future PARTITION OF log FOR VALUES FROM (now()) TO (MAXVALUE)');
+SELECT gundb.untrack_table('color');
+ROLLBACK;
 
 CREATE FUNCTION make_table() RETURNS void LANGUAGE plpgsql AS 'BEGIN CREATE TABLE by_function (); END';
 SET gundb.share_ddl = on;

@@ -167,3 +167,71 @@ ALTER TABLE copy RENAME TO log;
 SELECT gundb.track_table('log');
 SELECT at, hidden FROM log, gundb.tracked_table ORDER BY 1;
 SELECT type, count(*) FROM tracked.log GROUP BY 1;
+
+-- A migration within a move makes events of its deletes.
+CREATE TABLE stock (id int PRIMARY KEY) PARTITION BY RANGE (id);
+CREATE TABLE stock_rest PARTITION OF stock DEFAULT;
+INSERT INTO stock VALUES (1), (2);
+SELECT gundb.track_table('stock');
+BEGIN;
+DELETE FROM stock;
+ALTER TABLE stock ADD note text;
+INSERT INTO stock VALUES (1), (2);
+COMMIT;
+
+-- Neither hidden rows nor those of an event trigger get wrong events, and nothing refers to one partition.
+CREATE TABLE stock_9 PARTITION OF stock FOR VALUES FROM (9) TO (10);
+INSERT INTO stock VALUES (9, 'a');
+CREATE TABLE child (id int REFERENCES stock_9);
+ALTER TABLE log ADD stock int REFERENCES stock_9;
+DROP TABLE stock_9;
+ALTER TABLE stock ALTER note TYPE text USING upper(note);
+CREATE FUNCTION fill() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO stock VALUES (8); END';
+CREATE EVENT TRIGGER fill ON ddl_command_end WHEN tag IN ('CREATE TABLE') EXECUTE FUNCTION fill();
+CREATE TABLE stock_8 PARTITION OF stock FOR VALUES FROM (8) TO (9);
+DROP EVENT TRIGGER fill;
+
+-- A partition goes to another table within one transaction.
+BEGIN;
+DELETE FROM stock_rest;
+ALTER TABLE stock DETACH PARTITION stock_rest;
+CREATE TABLE store (LIKE stock INCLUDING ALL) PARTITION BY RANGE (id);
+ALTER TABLE store ATTACH PARTITION stock_rest DEFAULT;
+SELECT gundb.track_table('store');
+INSERT INTO store VALUES (5);
+COMMIT;
+SELECT type, key FROM tracked.store;
+
+-- A range that could not be read again is not hidden.
+CREATE TYPE size AS ENUM ('s');
+CREATE DOMAIN known_size AS size;
+CREATE TABLE shirt (size known_size PRIMARY KEY) PARTITION BY LIST (size);
+SELECT gundb.track_table('shirt');
+CREATE TABLE small PARTITION OF shirt FOR VALUES IN ('s');
+INSERT INTO shirt VALUES ('s');
+DROP TABLE small;
+
+-- Keys that a new type spells differently get new events.
+CREATE TABLE plain (id int PRIMARY KEY);
+INSERT INTO plain VALUES (1);
+SELECT gundb.track_table('plain');
+ALTER TABLE plain ALTER id TYPE numeric(8,2);
+SELECT count(*) FROM gundb.check_view('plain');
+
+-- Forgetting reads a key as the table's owner.
+CREATE ROLE regress_partition_owner;
+CREATE DOMAIN guarded AS int;
+CREATE TABLE person (id int PRIMARY KEY);
+CREATE TABLE visit (id guarded PRIMARY KEY, person int) PARTITION BY RANGE (id);
+CREATE TABLE visit_all PARTITION OF visit (FOREIGN KEY (person) REFERENCES person) DEFAULT;
+ALTER TABLE visit OWNER TO regress_partition_owner;
+ALTER TABLE visit_all OWNER TO regress_partition_owner;
+SELECT gundb.track_table('person'), gundb.track_table('visit');
+INSERT INTO person VALUES (1);
+INSERT INTO visit VALUES (5, 1);
+DELETE FROM visit;
+ALTER DOMAIN guarded ADD CHECK (current_user = 'regress_partition_owner');
+SELECT stream, row_key FROM gundb.forget_preview('1', '{person}') ORDER BY 1;
+REASSIGN OWNED BY regress_partition_owner TO current_user;
+DROP OWNED BY regress_partition_owner;
+DROP ROLE regress_partition_owner;

@@ -3,9 +3,10 @@
 //! Unsafe: PostgreSQL's executor.
 
 use crate::catalog;
-use crate::error::Result;
+use crate::error::{Error, Result, state};
 use crate::pg::boundary::try_pg;
 use crate::pg::partition::Partition;
+use crate::pg::relation::with_table;
 use crate::tracking::content::Row;
 use crate::tracking::merge::holders::KeyScan;
 use core::ptr::null_mut;
@@ -44,6 +45,9 @@ impl Target {
     /// The leaf is locked, and the current memory context lasts as long as the executor.
     pub unsafe fn open(estate: *mut EState, table: Oid, leaf: Oid, key: Oid, triggers: Triggers) -> Result<Target> {
         let partition = Partition::within(table, leaf)?;
+        if partition.is_some() {
+            refuse_lesser_owner(table, leaf)?;
+        }
         // SAFETY: the caller's promise. The executor closes the indexes and frees the slots.
         unsafe {
             let relation = pg_sys::table_open(leaf, pg_sys::NoLock as i32);
@@ -117,4 +121,16 @@ unsafe fn choose_triggers(info: *mut ResultRelInfo, triggers: Triggers) -> Resul
         }
     }
     Ok(())
+}
+
+/// Raises an error if the checks and triggers of a partition would run with rights that its owner lacks.
+fn refuse_lesser_owner(table: Oid, leaf: Oid) -> Result<()> {
+    // SAFETY: catalog lookups; the relation is open.
+    let has_rights =
+        |it: pg_sys::Relation| unsafe { pg_sys::has_privs_of_role((*(*it).rd_rel).relowner, pg_sys::GetUserId()) };
+    if with_table(leaf, |relation| Ok(has_rights(relation)))? {
+        return Ok(());
+    }
+    let (leaf, table) = (catalog::quoted_table(leaf)?, catalog::quoted_table(table)?);
+    Err(Error::new(state::REFUSED_ROW, format!("partition {leaf} must have the owner of table {table}")).into())
 }

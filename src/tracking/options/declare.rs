@@ -9,7 +9,7 @@ use crate::tracking::options::definitions::{self, Declared, SCHEMA_OPTIONS, TABL
 use crate::tracking::options::{follow, home, ranges, rules, series};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::unfinished::refuse_unfinished;
-use crate::tracking::{capture, first, keys, refusal, upkeep};
+use crate::tracking::{capture, first, followers, keys, refusal, upkeep};
 use gundb_core::tracked::options::{TableOptions, listed};
 use pgrx::pg_sys::{self, Oid};
 
@@ -117,6 +117,7 @@ pub fn set(table: Oid, schema: &str, wanted: &TableOptions) -> Result<()> {
     if wanted.check.as_ref().map_or(Ok(false), |check| catalog::set_rule_queries(table, true, check))? {
         // This wakes the worker, which checks new rules at once.
         transaction::with(|t| t.peers_changed = true);
+        followers::warn_of_local("option \"check\" changes")?;
     }
     if let Some(name) = new_history_name(&tracked, wanted)? {
         catalog::rename_history(tracked.stream_table()?, &name)?;

@@ -33,6 +33,7 @@ use std::ops::ControlFlow;
 pub fn join(tracked: &Tracked, table: Oid) -> Result<()> {
     refuse_unfinished(tracked.table)?;
     let leaves = partition::lock_leaves(table, pg_sys::AccessExclusiveLock)?;
+    refuse_early_rows(tracked, &leaves)?;
     let add = |leaf: &Oid| transaction::with(|t| t.changes.partitions.add(*leaf));
     let numbers = leaves.iter().map(add).collect::<Result<Vec<_>>>()?;
     let has_rows = rows::exist_in(&leaves)?;
@@ -45,10 +46,11 @@ pub fn join(tracked: &Tracked, table: Oid) -> Result<()> {
     // Until the commit, a delivery would not know the partition.
     advisory::lock_rows(tracked.table, pg_sys::ExclusiveLock)?;
     let tracked = &*first::reread(tracked)?;
-    let range = hidden::condition(tracked, &hidden::range_of(tracked, table)?)?;
-    let is_default = Partition::of(table)?.default_level.is_some();
-    let overlapping =
-        Vec::from_iter(hidden::ranges(tracked)?.iter().filter(|one| !is_default && one.condition.may_overlap(&range)));
+    let mut overlapping = Vec::new();
+    if Partition::of(table)?.default_level.is_none() && !hidden::ranges(tracked)?.is_empty() {
+        let range = hidden::condition(tracked, &hidden::range_of(tracked, table)?)?;
+        overlapping.extend(hidden::ranges(tracked)?.iter().filter(|one| one.condition.may_overlap(&range)));
+    }
     reveal::with_present_histories(tracked, |histories| {
         let late = if histories.is_incomplete()? { Vec::new() } else { catalog::late_row_keys(tracked.table)? };
         if !has_rows && late.is_empty() && overlapping.is_empty() {
@@ -70,6 +72,17 @@ pub fn join(tracked: &Tracked, table: Oid) -> Result<()> {
     let command = next_command();
     transaction::with(|t| numbers.iter().for_each(|number| t.changes.partitions.set_joined_before(*number, command)));
     Ok(())
+}
+
+/// Raises an error if an event trigger has written to new partitions. Those rows would get two events each.
+fn refuse_early_rows(tracked: &Tracked, leaves: &[Oid]) -> Result<()> {
+    let has_notes = transaction::with(|t| {
+        let partitions = &t.changes.partitions;
+        let is_new = |number| leaves.contains(&partitions.table(number)) && partitions.saved(number).is_none();
+        t.changes.unwritten(tracked.table).iter().any(|note| is_new(note.tid.partition))
+    });
+    let message = "cannot write to a partition of a tracked table within the statement that adds it";
+    if has_notes { Err(Error::new(state::OBJECT_IN_USE, message).into()) } else { Ok(()) }
 }
 
 /// Returns the keys of the rows that this transaction has changed or deleted, without having written their events.

@@ -6,7 +6,7 @@ use crate::catalog::{self, PartitionRange};
 use crate::error::{Error, Result, state};
 use crate::log::restore;
 use crate::pg::partition::{self, Partition};
-use crate::pg::{relation, spi};
+use crate::pg::{relation, spi, wal};
 use crate::state::drop_permission;
 use crate::tracking::partitions::{attach, detach};
 use crate::tracking::statement::{PartitionChange, Statement};
@@ -21,10 +21,42 @@ pub enum Task {
     Join { parent: Oid, earlier: Vec<Oid> },
     /// Makes a plain table of one that was detached. `unsure` is its range if it was hidden without a look at its rows.
     Release { root: Oid, table: Oid, unsure: Option<PartitionRange> },
-    /// Checks a partition that was altered.
+    /// Checks a partition that was altered or referred to.
     Check(Oid),
     /// Fails if a root has lost one of these partitions, which come with their names.
     Keep { root: Oid, partitions: Vec<(Oid, String)> },
+}
+
+/// Takes the first locks of a statement that may add or remove partitions. Returns the tables that it has locked. While
+/// it waited, their names may have passed to others, or they may have been attached.
+pub fn lock(statement: &Statement) -> Result<Vec<Oid>> {
+    let (mut tables, mut mode) = (Vec::new(), pg_sys::AccessExclusiveLock);
+    match statement.partition {
+        _ if wal::is_in_recovery() => {}
+        Some(PartitionChange::Add { parent })
+            if catalog::is_tracked(partition::root(parent)?)? && catalog::owns_table(parent, false)? =>
+        {
+            (tables, mode) = (vec![parent], pg_sys::ShareUpdateExclusiveLock);
+        }
+        Some(PartitionChange::Detach { parent, table, is_concurrent }) if catalog::owns_table(parent, false)? => {
+            (tables, mode) = (vec![parent], lock_of_detach(is_concurrent));
+            tables.extend((partition::path(table)?.get(1) == Some(&parent)).then_some(table));
+        }
+        None if statement.drops_tables => {
+            for &table in statement.tables.iter().flatten() {
+                if catalog::owns_table(table, true)? && !catalog::is_tracked(table)? {
+                    tables.extend(partition::path(table)?.into_iter().take(2).rev());
+                }
+            }
+        }
+        _ => {}
+    }
+    tables.iter().try_for_each(|table| catalog::lock(*table, mode))?;
+    Ok(tables)
+}
+
+fn lock_of_detach(is_concurrent: bool) -> u32 {
+    if is_concurrent { pg_sys::ShareUpdateExclusiveLock } else { pg_sys::AccessExclusiveLock }
 }
 
 /// Runs before a statement.
@@ -41,13 +73,12 @@ pub fn before(statement: &Statement) -> Result<Vec<Task>> {
     let dropped = statement.tables.as_deref().filter(|_| statement.drops_tables).unwrap_or_default();
     dropped.iter().try_for_each(|table| before_drop(*table, dropped))?;
     let mut tasks = Vec::new();
-    if let Some(table) = statement.altered
-        && is_part_of_tracked(table)?
-        && catalog::unfit_partition(table)?.is_none()
-    {
-        tasks.push(Task::Check(table));
+    for &table in statement.altered.iter().chain(&statement.referenced) {
+        if is_part_of_tracked(table)? && catalog::unfit_partition(table)?.is_none() {
+            tasks.push(Task::Check(table));
+        }
     }
-    if statement.cascades && !statement.drops_tables {
+    if statement.takes_tables_along {
         for (root, _) in catalog::tracked_tables()?.into_iter().filter(|(root, _)| partition::is_partitioned(*root)) {
             // The lock keeps others from dropping partitions meanwhile.
             catalog::lock(root, pg_sys::AccessShareLock)?;
@@ -65,12 +96,11 @@ pub fn is_part_of_tracked(table: Oid) -> Result<bool> {
 }
 
 fn before_detach(parent: Oid, table: Oid, is_concurrent: bool) -> Result<Option<Task>> {
-    let mode = if is_concurrent { pg_sys::ShareUpdateExclusiveLock } else { pg_sys::AccessExclusiveLock };
     if !catalog::owns_table(parent, false)? {
         return Ok(None);
     }
     let mut unsure = None;
-    if let Some(tracked) = lock_if_tracked(parent, table, mode)? {
+    if let Some(tracked) = lock_if_tracked(parent, table, lock_of_detach(is_concurrent))? {
         unsure = detach::leave(&tracked, table, is_concurrent)?.filter(|_| is_concurrent);
         catalog::note_detached(table, &tracked.stream, &tracked.key_names())?;
     }

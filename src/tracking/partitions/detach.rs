@@ -6,9 +6,10 @@
 //! Unsafe: relations.
 
 use crate::catalog::{self, PartitionRange};
-use crate::error::{Error, Result, state};
+use crate::error::{Error, Failure, Result, state};
 use crate::pg::advisory;
 use crate::pg::partition::{self, Partition};
+use crate::state::step::NamedRange;
 use crate::state::transaction;
 use crate::tracking::capture::write_all;
 use crate::tracking::partitions::{hidden, reveal};
@@ -33,8 +34,14 @@ pub fn leave(tracked: &Tracked, table: Oid, is_concurrent: bool) -> Result<Optio
             write_all()?;
         }
         let range = hidden::range_of(tracked, table)?;
+        // PostgreSQL cannot read every constraint that it prints, such as one on a domain over an enum.
+        hidden::condition(tracked, &range).map_err(|failure| match failure {
+            Failure::Own(error) => error.hint("Such a partition can leave only when it is empty.").into(),
+            other => other,
+        })?;
         return hidden::set(tracked, &range, true).map(|()| Some(range));
     }
+    note_emptied(tracked, &hidden::range_of(tracked, table)?);
     // The deleted rows may come back in other partitions before the commit.
     rows::with_relation(tracked.table, |relation| {
         // SAFETY: the relation is open.
@@ -52,11 +59,18 @@ pub fn end_if_empty(tracked: &Tracked, table: Oid, range: &PartitionRange) -> Re
     if rows::exist_in(&partition::leaves(table)?)? {
         return Ok(());
     }
+    note_emptied(tracked, range);
     advisory::lock_rows(tracked.table, pg_sys::ExclusiveLock)?;
     let own = Vec::from_iter(hidden::ranges(tracked)?.iter().filter(|one| one.range == *range));
     reveal::with_present_histories(tracked, |histories| {
         if histories.is_incomplete()? { Ok(()) } else { reveal::ranges(histories, &own, |_, _| false) }
     })
+}
+
+/// Tells the step that this transaction is making, if any.
+fn note_emptied(tracked: &Tracked, range: &PartitionRange) {
+    let named = || NamedRange { stream: tracked.stream.clone(), bounds: range.bounds.clone() };
+    transaction::with(|t| t.step.iter_mut().for_each(|step| step.emptied.push(named())));
 }
 
 fn refuse_without_range(tracked: &Tracked, table: Oid, is_concurrent: bool) -> Result<()> {

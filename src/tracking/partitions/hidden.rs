@@ -11,6 +11,7 @@ use crate::pg::condition::Condition;
 use crate::pg::guc::GucGuard;
 use crate::pg::{datum, spi};
 use crate::sql_function;
+use crate::state::step::NamedRange;
 use crate::tracking::content::Row;
 use crate::tracking::pinned::{self, Settings};
 use crate::tracking::table::{self, HiddenRange, Tracked};
@@ -28,6 +29,12 @@ sql_function! {
 
 fn bounds(stream: &str) -> Result<Vec<String>> {
     Ok(catalog::hidden_ranges(stream)?.into_iter().map(|range| range.bounds).collect())
+}
+
+/// Returns those of some ranges that are hidden, or those that are not.
+pub fn named_among(ranges: Vec<NamedRange>, is_hidden: bool) -> Result<Vec<NamedRange>> {
+    let test = |one: NamedRange| Ok((bounds(&one.stream)?.contains(&one.bounds) == is_hidden).then_some(one));
+    ranges.into_iter().map(test).filter_map(Result::transpose).collect()
 }
 
 /// Returns the note of health on a table's hidden ranges.
@@ -112,5 +119,14 @@ pub unsafe fn refuse_row(tracked: &Tracked, row: &Row, default_level: usize) -> 
     Err(Error::new(state::CHECK, format!("row is in a range of table {label} that this site hides"))
         .detail(format!("The partition for values {} was detached or dropped with its rows.", range.bounds))
         .hint("Create or attach a partition for that range, which brings its rows back.")
+        .into())
+}
+
+/// Raises an error if a migration that has computed values or keys has missed hidden rows.
+pub fn refuse_computing(tracked: &Tracked) -> Result<()> {
+    let Some(bounds) = bounds(&tracked.stream)?.pop() else { return Ok(()) };
+    let label = catalog::quoted_table(tracked.table)?;
+    Err(Error::new(state::IMMUTABLE, format!("cannot compute new values in table {label} while it hides rows"))
+        .hint(format!("First bring them back by a partition for values {bounds}."))
         .into())
 }

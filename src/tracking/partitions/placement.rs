@@ -3,9 +3,9 @@
 //! Unsafe: rows.
 
 use crate::error::Result;
-use crate::pg::partition;
 use crate::pg::relation::with_table;
 use crate::pg::routing::{self, Route};
+use crate::pg::{partition, spi};
 use crate::tracking::content::Row;
 use crate::tracking::conversion::{read, unless_refused};
 use crate::tracking::partitions::hidden;
@@ -69,6 +69,8 @@ pub fn is_hidden(tracked: &Tracked, key: &str) -> Result<bool> {
 
 /// Returns whether the row of a key belongs in a partition of any level.
 pub fn is_within(tracked: &Tracked, key: &str, table: Oid) -> Result<bool> {
-    let Placement::In(leaf) = with_table(tracked.table, |_| of_key(tracked, key))? else { return Ok(false) };
+    // Reading the key runs the checks of its domains.
+    let locate = || with_table(tracked.table, |_| of_key(tracked, key));
+    let Placement::In(leaf) = spi::as_table_owner(tracked.table, locate)? else { return Ok(false) };
     Ok(partition::path(leaf)?.contains(&table))
 }

@@ -10,15 +10,18 @@ use crate::catalog;
 use crate::error::Result;
 use crate::pg::partition::{self, Partition};
 use crate::pg::scan::Visibility;
-use crate::pg::spi;
+use crate::pg::{advisory, spi};
+use crate::state::step::NamedRange;
 use crate::tracking::begin::Snapshot;
+use crate::tracking::capture::write_all;
 use crate::tracking::content::{Content, Row};
 use crate::tracking::histories::{Histories, with_histories};
 use crate::tracking::partitions::hidden;
 use crate::tracking::partitions::placement::{self, Placement};
-use crate::tracking::table::{HiddenRange, Tracked};
-use crate::tracking::{merge, rows};
-use pgrx::pg_sys::Oid;
+use crate::tracking::table::{self, HiddenRange, Tracked};
+use crate::tracking::unfinished::are_written;
+use crate::tracking::{first, merge, rows};
+use pgrx::pg_sys::{self, Oid};
 use std::collections::HashSet;
 use std::ops::ControlFlow;
 
@@ -47,6 +50,17 @@ pub fn ranges(histories: &Histories, ranges: &[&HiddenRange], is_wanted: impl Fn
     })?;
     let mut ended = ranges.iter().zip(hides_rows).filter(|(_, hides_rows)| !hides_rows);
     ended.try_for_each(|(one, _)| hidden::set(tracked, &one.range, false))
+}
+
+/// Ends a range that this transaction has hidden. Its rows go to the default partition, or become late.
+pub fn without_partition(named: &NamedRange) -> Result<()> {
+    let Some(before) = table::of_stream(&named.stream)?.map(table::find).transpose()?.flatten() else { return Ok(()) };
+    write_all()?;
+    advisory::lock_rows(before.table, pg_sys::ExclusiveLock)?;
+    let ended = Vec::from_iter(hidden::ranges(&before)?.iter().filter(|one| one.range.bounds == named.bounds));
+    ended.iter().try_for_each(|one| hidden::set(&before, &one.range, false))?;
+    with_present_histories(&*first::reread(&before)?, |histories| ranges(histories, &ended, |_, _| true))?;
+    are_written()
 }
 
 /// Returns the numbers of the ranges whose conditions a key's row meets.
@@ -85,6 +99,29 @@ pub fn after_pause(tracked: &Tracked) -> Result<()> {
         }
         ranges(histories, &all, |key, _| !present.contains(key))
     })
+}
+
+/// Returns the partitions that a restore has attached again, as their DETACH CONCURRENTLY was unfinished in the dump.
+pub fn reattached(tracked: &Tracked) -> Result<Vec<Oid>> {
+    let mut found = Vec::new();
+    for one in if tracked.is_partitioned { catalog::detached_tables(Some(&tracked.stream))? } else { Vec::new() } {
+        let is_attached = || Partition::of(one.table).map(|it| it.root == tracked.table && !it.is_detaching);
+        found.extend((partition::root(one.table)? == tracked.table && is_attached()?).then_some(one.table));
+    }
+    Ok(found)
+}
+
+/// Brings the rows of [`reattached`] partitions up to date. The transaction has no changes that are not events yet.
+pub fn after_restore(tracked: &Tracked) -> Result<()> {
+    if reattached(tracked)?.is_empty() {
+        return Ok(());
+    }
+    partition::lock_leaves(tracked.table, pg_sys::ShareRowExclusiveLock)?;
+    advisory::lock_rows(tracked.table, pg_sys::ExclusiveLock)?;
+    let (tables, all) = (reattached(tracked)?, Vec::from_iter(hidden::ranges(tracked)?));
+    tables.iter().try_for_each(|table| catalog::note_attached(*table, &tracked.stream))?;
+    with_present_histories(tracked, |histories| ranges(histories, &all, |_, leaf| tables.contains(&leaf)))?;
+    are_written()
 }
 
 /// Runs `f` as the table's owner, with its history as of now.

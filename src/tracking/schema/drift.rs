@@ -10,6 +10,7 @@ use crate::pg::scan::Visibility;
 use crate::replication::link_configuration;
 use crate::state::stream;
 use crate::tracking::declarations::{Declarations, own_sites, stream_for};
+use crate::tracking::followers::advice_or;
 use crate::tracking::schema::rules::Rules;
 use crate::tracking::table::{self, Tracked};
 use crate::view::build::clock_of;
@@ -134,7 +135,9 @@ fn missing_tables(schema: &str, rules: &Rules, known: &Known, found: &mut Vec<Pr
     if !labels.is_empty() {
         let remedy =
             "Run the missing migration here, and then gundb.track_schema. Its argument skip leaves a table out.";
-        found.push(listing(Code::TableMissing, "Tracked at other sites, but missing here", &labels).advise(remedy));
+        found.push(
+            listing(Code::TableMissing, "Tracked at other sites, but missing here", &labels).advise(advice_or(remedy)?),
+        );
     }
     Ok(())
 }
@@ -156,7 +159,7 @@ fn missing_columns(tracked: &Tracked, found: &mut Vec<Problem>) -> Result<()> {
             let message = format!("Table {label} lacks {}, which {site} has.", list(&names));
             let problem =
                 Problem::warning(Code::ColumnMissing, message).about(label).figure("columns", names.len() as u64);
-            found.push(problem.advise("Run the missing migration here; the values then appear."));
+            found.push(problem.advise(advice_or("Run the missing migration here; the values then appear.")?));
             break;
         }
     }

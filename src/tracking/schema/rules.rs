@@ -4,7 +4,7 @@ use crate::catalog::{self, SchemaTable};
 use crate::error::Result;
 use crate::log::run;
 use crate::pg::{advisory, spi};
-use crate::tracking::declarations::{Declarations, own_sites, stream_for};
+use crate::tracking::declarations::{Declarations, has_come_back, own_sites, stream_for};
 use gundb_core::SiteId;
 use gundb_core::sync::filter::Filter;
 use gundb_core::tracked::schema::{SCHEMA_TRACKED, SchemaDeclaration, SchemaDeclarations, is_skipped, table_of_stream};
@@ -128,7 +128,13 @@ impl Rules {
         let mut histories = catalog::declared_histories()?;
         histories.retain(|one| one.was_own && table_of_stream(&self.schema, &one.stream).is_some());
         histories.retain(|one| tracked.iter().all(|(_, stream)| *stream != one.stream));
-        Ok(histories.into_iter().map(|one| one.stream).collect())
+        let mut dropped = Vec::new();
+        for history in histories {
+            if self.own.dropped.contains(&history.stream) || !has_come_back(&history.stream)? {
+                dropped.push(history.stream);
+            }
+        }
+        Ok(dropped)
     }
 }
 

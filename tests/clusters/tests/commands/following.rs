@@ -163,6 +163,13 @@ async fn follower_that_was_cut_off_runs_each_step_among_its_events() {
     assert_eq!(north.value(RUNS).await, "right passing");
     let unrecorded = pair.servers[0].client("psql").args(["-Xc", "CREATE INDEX ON product (cents)", "hub"]).output();
     has(String::from_utf8(unrecorded.unwrap().stderr).unwrap(), "does not reach the sites that follow");
+    let fill =
+        "SET gundb.share_ddl = on; ALTER TABLE product ADD net int; UPDATE product SET net = price; DELETE FROM runs";
+    let said =
+        String::from_utf8(pair.servers[0].client("psql").args(["-Xc", fill, "hub"]).output().unwrap().stderr).unwrap();
+    has(said.clone(), "public.product without the rows that followers have yet to send");
+    has(said, "public.runs only at this site");
+    pair.until_north("10 done").await;
 
     north.run("CREATE DATABASE copy TEMPLATE template0").await;
     restore(&pair.servers[1], "copy", &dump(&pair.servers[1], "north"));
@@ -271,6 +278,8 @@ async fn script_has_only_the_rights_of_the_owner_and_needs_the_signature() {
     .await;
     pair.until_north("4 done").await;
     has(pair.at(1).fails(&["table", "advise", "public"]).1, "does not call function public.same");
+    let named = Store { at: pair.at(1).at + "?application_name=cron" };
+    has(named.fails(&["table", "advise", "public"]).1, "does not call function public.same");
     pair.migrate("SELECT pg_terminate_backend(pg_backend_pid()) WHERE current_user = 'shop'").await;
     pair.until_north("failed step 5 fails with the end of its process").await;
     pair.assert_data_flows().await;
@@ -281,7 +290,12 @@ async fn step_runs_once_through_kills_and_restores_of_its_author() {
     let mut pair = Pair::following().await;
     let backup = pair.restart_hub(None).await;
     pair.north.run("SELECT pg_advisory_lock(1)").await;
-    pair.migrate("INSERT INTO runs VALUES ('one'); SELECT pg_advisory_xact_lock(1)").await;
+    pair.hub.run("SET ROLE app").await;
+    pair.migrate(
+        "CREATE TABLE color (id int PRIMARY KEY); INSERT INTO runs VALUES ('one'); SELECT pg_advisory_xact_lock(1)",
+    )
+    .await;
+    pair.hub.run("INSERT INTO color VALUES (1); RESET ROLE").await;
     until(&pair.north, &format!("SELECT count(pg_terminate_backend(pid)) = 1 {MIGRATOR} AND wait_event = 'advisory'"))
         .await;
     until_says(&pair.north, HEALTH, "WARNING Site north waits for the schema: step 1 is put off").await;
@@ -290,9 +304,11 @@ async fn step_runs_once_through_kills_and_restores_of_its_author() {
     pair.servers[1].launch();
     pair.north = pair.servers[1].connect("north").await;
     pair.until_north("1 done").await;
+    until(&pair.north, "SELECT count(*) = 1 FROM color").await;
 
     let backup = pair.restart_hub(Some(backup)).await;
     until_says(&pair.hub, RUNS, "one").await;
+    until(&pair.hub, "SELECT count(*) = 1 FROM color").await;
     pair.migrate("INSERT INTO runs VALUES ('lost')").await;
     pair.until_north("2 done").await;
     pair.cut().await;
@@ -313,4 +329,59 @@ async fn step_runs_once_through_kills_and_restores_of_its_author() {
     pair.north.run("SELECT gundb.track_schema(begins => true)").await;
     assert_eq!(pair.north.number("SELECT gundb.migrate('INSERT INTO runs VALUES (3)')").await, 3);
     assert_eq!(pair.north.value(RUNS).await, "one lost mended 3");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn follower_hides_only_the_ranges_that_its_author_hides() {
+    let pair = Pair::apart().await;
+    let Pair { hub, north, .. } = &pair;
+    hub.run("SET ROLE app; CREATE TABLE sale (id int PRIMARY KEY) PARTITION BY LIST (id)").await;
+    for id in 1..=4 {
+        hub.run(&format!("CREATE TABLE sale_{id} PARTITION OF sale FOR VALUES IN ({id})")).await;
+    }
+    hub.run("INSERT INTO sale VALUES (1); SELECT gundb.track_schema(); ALTER TABLE sale DETACH PARTITION sale_4").await;
+    pair.at(1).says(&["join", &pair.invite(&pair.address()), "--owner", "shop", "--follow"]);
+    let detached = "SELECT result FROM gundb.track_schema() WHERE \"table\"::text = 'sale_4'";
+    assert_eq!(north.value(detached).await, hub.value(detached).await);
+
+    pair.cut().await;
+    north.run("INSERT INTO sale VALUES (2), (3)").await;
+    hub.run("SET gundb.share_ddl = on").await;
+    hub.run("ALTER TABLE sale DETACH PARTITION sale_2 CONCURRENTLY").await;
+    hub.run("CREATE TABLE rest PARTITION OF sale DEFAULT; DROP TABLE sale_1, sale_3; RESET ROLE").await;
+    pair.heal().await;
+    pair.until_north("2 done").await;
+    for site in [hub, north] {
+        until(site, "SELECT ARRAY(SELECT id FROM sale ORDER BY 1) = '{2, 3}'").await;
+        assert_eq!(site.rows("SELECT unnest(hidden) FROM gundb.tracked_table").await, [["IN (1)"]]);
+        assert_eq!(site.number("SELECT count(*) FROM tracked.sale_events").await, 3);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn partition_that_was_dumped_while_it_left_comes_back_with_present_rows() {
+    let pair = Pair::following().await;
+    let Pair { hub, north, servers } = &pair;
+    pair.migrate(
+        "CREATE TABLE sale (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE old PARTITION OF sale FOR VALUES IN (1, 2)",
+    )
+    .await;
+    pair.until_north("1 done").await;
+    hub.run("INSERT INTO sale VALUES (1)").await;
+    until(north, "SELECT count(*) = 1 FROM sale").await;
+    let (reader, leaving) = (servers[1].connect("north").await, servers[1].connect("north").await);
+    reader.run("BEGIN; TABLE sale").await;
+    leaving.run("SET gundb.share_ddl = off").await;
+    let cancel = "SELECT count(pg_cancel_backend(pid)) > 0 FROM pg_stat_activity WHERE wait_event = 'virtualxid'";
+    tokio::join!(leaving.refusal("ALTER TABLE sale DETACH PARTITION old CONCURRENTLY"), until(north, cancel));
+    reader.run("COMMIT").await;
+    hub.run("UPDATE sale SET id = 2").await;
+    pair.assert_data_flows().await;
+    pair.cut().await;
+
+    north.run("CREATE DATABASE copy TEMPLATE template0").await;
+    restore(&servers[1], "copy", &dump(&servers[1], "north"));
+    let copy = servers[1].connect("copy").await;
+    copy.run("SELECT gundb.take_over()").await;
+    until(&copy, "SELECT ARRAY(SELECT id FROM sale) = '{2}' AND NOT EXISTS (TABLE gundb.table_hidden)").await;
 }
