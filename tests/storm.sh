@@ -19,7 +19,7 @@ if [[ ${1-} == fleet || ${1-} == production || ${1-} == years || ${1-} == number
 fi
 
 tests/python-environment.sh
-[[ $module != storm && $module != storm.production ]] || tests/setup.sh server
+[[ $module != storm && $module != storm.production && $module != storm.steps ]] || tests/setup.sh server
 cluster_in_memory=1
 # shellcheck source=tests/cluster.sh
 source tests/cluster.sh
