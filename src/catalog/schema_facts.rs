@@ -76,10 +76,6 @@ pub fn relation_facts(relation: Oid) -> Result<Option<RelationFacts>> {
     Ok(found.pop())
 }
 
-pub fn signature_of(function: Oid) -> Result<String> {
-    Ok(select("SELECT $1::regprocedure::text", &[arg::oid(function)], |row| row.text(1))?.pop().unwrap_or_default())
-}
-
 pub fn has_extension(name: &str) -> Result<bool> {
     Ok(!select("SELECT FROM pg_extension WHERE extname = $1", &[arg::text(name)], |_| Some(()))?.is_empty())
 }

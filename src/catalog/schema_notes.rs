@@ -61,6 +61,14 @@ impl SchemaNote for Following {
     const NAME: &str = "following";
 }
 
+/// The mark that `follow_schema` was ever called for another site.
+#[derive(Serialize, Deserialize)]
+pub struct HasFollowed(pub bool);
+
+impl SchemaNote for HasFollowed {
+    const NAME: &str = "has followed";
+}
+
 /// The steps that this site has done. It is written in the transaction of each.
 #[derive(Serialize, Deserialize, Clone, Default)]
 pub struct SchemaProgress {

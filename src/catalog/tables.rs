@@ -308,11 +308,11 @@ pub fn detach_table(table: Oid) -> Result<()> {
                                      ALTER COLUMN xact TYPE text USING xact::text,
                                      ALTER COLUMN chain TYPE text USING chain::text"
             ),
-            format!("CREATE INDEX ON {label} (id)"),
         ] {
             spi.run_once(&statement, Mode::Write)?;
         }
-        Ok(())
+        // The owner of a history may not create in its schema.
+        as_owner(|| spi.run_once(&format!("CREATE INDEX ON {label} (id)"), Mode::Write).map(drop))
     })
 }
 

@@ -84,7 +84,7 @@ pub fn has_written(stream_table: Oid, site: &SiteId, property: &str, held: &Cloc
         table_label(stream_table)?
     );
     let args = [clock_arg(held)?, clock_arg(seen)?, arg::uuid(site.0.as_bytes()), arg::text(property)];
-    Ok(!as_owner(|| select(&statement, &args, |row| row.bool(1)))?.is_empty())
+    Ok(!crate::pg::spi::as_table_owner(stream_table, || select(&statement, &args, |row| row.bool(1)))?.is_empty())
 }
 
 fn definitions<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {

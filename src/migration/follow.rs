@@ -1,13 +1,12 @@
-//! `follow_schema`, and the guard that a site needs from then on.
+//! `follow_schema`.
 
-use crate::catalog::{self, Following, SchemaNote, SchemaProgress, StepFailure};
+use crate::catalog::{self, Following, HasFollowed, SchemaNote, SchemaProgress, StepFailure};
 use crate::error::{Error, Result, state};
 use crate::migration::plan::{Duty, Plan, changes_tables, starting_at};
 use crate::migration::role::{self, Role};
 use crate::replication::keyring;
 use crate::sql_function;
 use crate::state::transaction;
-use pgrx::pg_sys::Oid;
 use serde::Deserialize;
 
 #[derive(Deserialize, Default)]
@@ -72,6 +71,7 @@ fn following(name: &str, owner: &str, until: Option<u32>) -> Result<Following> {
         .into());
     }
     catalog::grant_admin(owner)?;
+    HasFollowed(true).write()?;
     Ok(Following { name: name.to_owned(), author: author.map(|site| site.0), owner: owner.to_owned(), until })
 }
 
@@ -108,18 +108,7 @@ fn start(was_following: bool) -> Result<()> {
     }
 }
 
-/// Keeps a superuser's program from calling a function that a step may have created. By overloading a name or an
-/// operator in the search path, that could take the place of one of PostgreSQL's.
-pub fn guard_program(function: Oid) -> Result<()> {
-    if !catalog::current_role()?.is_superuser
-        || catalog::find_extension()?.is_none()
-        || SchemaProgress::read()?.is_none()
-    {
-        return Ok(());
-    }
-    let message = format!("gundb does not call function {} as a superuser", catalog::signature_of(function)?);
-    Err(Error::new(state::PRIVILEGE, message)
-        .detail("It belongs to a lesser role, and may have come from another site.")
-        .hint("Connect as another role, or take its schema out of the superuser's search_path.")
-        .into())
+/// Returns true if this site may have functions that another has made, by a dump or a step.
+pub fn has_followed() -> Result<bool> {
+    Ok(catalog::find_extension()?.is_some() && HasFollowed::read()?.is_some())
 }

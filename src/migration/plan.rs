@@ -14,6 +14,7 @@ use gundb_core::sync::filter::{SCHEMA_STREAM, is_permanent};
 use gundb_core::{SiteId, StreamId, quantity};
 use pgrx::pg_sys::Oid;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use uuid::Uuid;
 
 pub enum Duty {
@@ -128,7 +129,7 @@ impl Plan {
             // A restored author must not begin a table anew whose history has yet to come back.
             _ if self.role.following.is_none() => {
                 let has_run_own = stage == SchemaStage::Untracked && self.role.author() == Some(self.role.own);
-                has_run_own && !unjoined_tables(&steps, start)?.is_empty()
+                has_run_own && !unjoined_tables(&steps, start..self.position().number)?.is_empty()
             }
             (SchemaStage::Loaded, Duty::Run(job)) => self.has_failed(job),
             (SchemaStage::Loaded | SchemaStage::Untracked, _) => true,
@@ -217,9 +218,10 @@ pub fn changes_tables(steps: &Steps, start: u32, end: u32) -> bool {
     ends.values().any(|(before, after)| before != after)
 }
 
-/// Names the tables that steps after `start` have created, and that other sites share without this one.
-pub fn unjoined_tables(steps: &Steps, start: u32) -> Result<Vec<String>> {
-    let changes = steps.iter().filter(|entry| entry.head.after.number >= start).flat_map(|entry| &entry.head.tables);
+/// Names the tables that the steps after these have created, and that other sites share without this one.
+pub fn unjoined_tables(steps: &Steps, after: Range<u32>) -> Result<Vec<String>> {
+    let changes =
+        steps.iter().filter(|entry| after.contains(&entry.head.after.number)).flat_map(|entry| &entry.head.tables);
     let created = BTreeSet::from_iter(changes.filter(|(_, change)| change.before.is_empty()).map(|(name, _)| name));
     let mut settled = Vec::from_iter(catalog::tracked_tables()?.into_iter().map(|(table, _)| table));
     settled.extend(catalog::waiting_tables()?.iter().filter(|table| !table.is_refused).map(|table| table.table));

@@ -114,7 +114,7 @@ fn at_rest(plan: &Plan) -> Result<(State, Option<String>)> {
         return Ok((State::Waiting, Some(why)));
     }
     let mut differences = steps.differences(progress.start, number, &catalog::shapes()?);
-    differences.extend(unjoined_tables(&steps, progress.start)?);
+    differences.extend(unjoined_tables(&steps, progress.start..u32::MAX)?);
     Ok(if differences.is_empty() { (State::Done, None) } else { (State::Differs, Some(abridged(&differences))) })
 }
 

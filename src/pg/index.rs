@@ -76,8 +76,8 @@ pub unsafe fn unaltered(relation: pg_sys::Relation, indexes: impl Iterator<Item 
     let is_unaltered = |oid: &Oid| unsafe {
         let index = pg_sys::index_open(*oid, pg_sys::AccessShareLock as i32);
         let form = &*(*index).rd_index;
-        let expressions = text(relation, pg_sys::RelationGetIndexExpressions(index));
-        let predicate = text(relation, pg_sys::RelationGetIndexPredicate(index));
+        let expressions = text(relation, trees(index)[0]);
+        let predicate = text(relation, trees(index)[1]);
         let is_known = matches!(
             (form.indkey.values.as_slice(form.indnatts as usize), expressions.as_str(), predicate.as_str()),
             ([SITE, LANE, SEQ] | [HLC], "", "")
@@ -90,6 +90,19 @@ pub unsafe fn unaltered(relation: pg_sys::Relation, indexes: impl Iterator<Item 
         is_known
     };
     indexes.filter(is_unaltered).collect()
+}
+
+/// Returns the expressions and the predicate of an index. PostgreSQL evaluates their constant parts, so that happens as
+/// its owner.
+///
+/// # Safety
+/// The index is open.
+pub unsafe fn trees(index: pg_sys::Relation) -> [*mut pg_sys::List; 2] {
+    // SAFETY: the caller's promise.
+    unsafe {
+        let read = || [pg_sys::RelationGetIndexExpressions(index), pg_sys::RelationGetIndexPredicate(index)];
+        super::spi::as_role_unpinned((*(*index).rd_rel).relowner, read)
+    }
 }
 
 /// Returns expressions over a table as SQL, separated by commas.
@@ -112,7 +125,7 @@ pub unsafe fn on_hlc(relation: pg_sys::Relation) -> Option<Oid> {
 
 /// The predicate of a partial index: a list of conditions, or null.
 unsafe fn predicate(index: &Index) -> *mut pg_sys::List {
-    unsafe { pg_sys::RelationGetIndexPredicate(index.relation) }
+    unsafe { trees(index.relation)[1] }
 }
 
 /// Returns whether an index has an entry for each event with a key: it has no predicate, or `key IS NOT NULL`.

@@ -9,6 +9,7 @@
 //! | `parser`, `written` | the statements of a text, and what each is about; the tables that statements write |
 //! | `partition`, `routing`, `condition` | trees of partitions; the partition of a row; tests of rows |
 //! | `head_hints` | where a scan first looks for the head of a lane |
+//! | `lesser_code` | functions that gundb must not call as a superuser |
 //! | `sequence`, `planner` | setting sequences; the substitute for `setval` in plans |
 //! | `subtransaction`, `attempt` | work that can be rolled back; work that may fail |
 //! | `aggregate`, `generated` | states of aggregates; generated columns |
@@ -38,6 +39,7 @@ pub mod index;
 pub mod jsonb;
 pub mod jsonb_builder;
 mod kept_plans;
+pub mod lesser_code;
 pub mod limit;
 pub mod memcheck;
 pub mod parser;

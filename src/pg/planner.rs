@@ -3,17 +3,15 @@
 //! PostgreSQL has no hook for sequences. The planner gets a copy of the query, so nothing that is stored or dumped
 //! names the substitute, and a plan that calls it is made again when it is dropped.
 //!
-//! The hook also lets a guard refuse functions of lesser roles in the statements of the program `gundb`.
+//! The hook also refuses [functions of lesser roles](lesser_code) in the statements of the program `gundb`.
 //!
 //! The hook calls the next one without a Rust guard in between, so that errors keep all their fields.
 //!
 //! Unsafe: the hook, query trees, catalog caches.
 
-use crate::error::Result;
-use crate::pg::{boundary, kept_plans};
+use crate::pg::{boundary, kept_plans, lesser_code};
 use core::ffi::{c_char, c_int, c_void};
 use pgrx::pg_sys::{self, Datum, Node, NodeTag, Oid, ParamListInfo, PlannedStmt, Query};
-use std::sync::OnceLock;
 
 /// Oid of the language C, for which pgrx has no constant.
 const LANGUAGE_C: u32 = 13;
@@ -40,11 +38,9 @@ unsafe extern "C-unwind" {
 }
 
 static mut PREVIOUS: pg_sys::planner_hook_type = None;
-static GUARD: OnceLock<fn(Oid) -> Result<()>> = OnceLock::new();
 
 /// Installs the hook.
-pub fn register(guard: fn(Oid) -> Result<()>) {
-    GUARD.get_or_init(|| guard);
+pub fn register() {
     kept_plans::register();
     // SAFETY: called from _PG_init.
     unsafe {
@@ -61,7 +57,7 @@ unsafe extern "C-unwind" fn plan(
 ) -> *mut PlannedStmt {
     // SAFETY: the planner may change its query; an error unwinds frames that have nothing to drop.
     unsafe {
-        if text == pg_sys::debug_query_string && is_of_program(text) {
+        if text == pg_sys::debug_query_string && lesser_code::is_of_program() {
             show_functions(query.cast(), core::ptr::null_mut());
         }
         let mut calls_setval = false;
@@ -81,23 +77,11 @@ unsafe extern "C-unwind" fn plan(
     }
 }
 
-/// Returns true for a statement of the program, which marks it if the user has given the session another name.
-unsafe fn is_of_program(statement: *const c_char) -> bool {
-    // SAFETY: both texts are NUL-terminated, and no byte is read after one that differs.
-    let begins = |text: *const c_char, start: &[u8]| {
-        !text.is_null() && start.iter().enumerate().all(|(at, byte)| unsafe { *text.add(at).cast::<u8>() } == *byte)
-    };
-    // SAFETY: a variable of this process.
-    begins(unsafe { pg_sys::application_name }, b"gundb\0") || begins(statement, b"/* gundb */")
-}
-
-/// Calls the guard with each function below a node that belongs to a lesser role, also those of operators and casts.
+/// Checks each function below a node before it can be inlined, also those of operators and casts.
 unsafe extern "C-unwind" fn show_functions(node: *mut Node, context: *mut c_void) -> bool {
     unsafe extern "C-unwind" fn show(function: Oid, _: *mut c_void) -> bool {
-        if let Some(guard) = GUARD.get().filter(|_| function.to_u32() >= pg_sys::FirstNormalObjectId) {
-            // SAFETY: an error unwinds frames that have nothing to drop.
-            unsafe { boundary::entry(|| if is_of_lesser_role(function) { guard(function) } else { Ok(()) }) };
-        }
+        // SAFETY: an error unwinds frames that have nothing to drop.
+        unsafe { lesser_code::before_call(function) };
         false
     }
     // SAFETY: each node is read as what its tag says.
@@ -109,20 +93,6 @@ unsafe extern "C-unwind" fn show_functions(node: *mut Node, context: *mut c_void
                 check_functions_in_node(node, show, context) || expression_tree_walker(node, show_functions, context)
             }
         }
-    }
-}
-
-/// Returns true if the owner of a function lacks the rights of the current role.
-fn is_of_lesser_role(function: Oid) -> bool {
-    // SAFETY: catalog cache lookups; the tuple is released once it has been read.
-    unsafe {
-        let tuple = pg_sys::SearchSysCache1(pg_sys::SysCacheIdentifier::PROCOID as c_int, function.into());
-        if tuple.is_null() {
-            return false;
-        }
-        let owner = (*pg_sys::GETSTRUCT(tuple).cast::<pg_sys::FormData_pg_proc>()).proowner;
-        pg_sys::ReleaseSysCache(tuple);
-        !pg_sys::has_privs_of_role(owner, pg_sys::GetUserId())
     }
 }
 

@@ -137,7 +137,7 @@ fn connected<T>(spi: Spi, f: impl FnOnce(&Spi) -> Result<T>) -> Result<T> {
     Ok(value)
 }
 
-const PINNED_PATH: &CStr = c"pg_catalog, pg_temp";
+pub(super) const PINNED_PATH: &CStr = c"pg_catalog, pg_temp";
 
 /// Pins the search path, unless it has the right value already. (It is not enough to remember that it was pinned: a
 /// user's function that runs inside may have set another.)
@@ -435,7 +435,10 @@ impl Row {
 /// For what every appender must be able to write but no user may: the run's record, epochs, the stored mark. No code of
 /// a user runs here: where an index, constraint or trigger of a user's could run, [`as_table_owner`] is used.
 pub fn as_owner<T>(f: impl FnOnce() -> Result<T>) -> Result<T> {
-    as_role(crate::catalog::owner()?, f)
+    as_role(crate::catalog::owner()?, || {
+        IS_BORROWED.set(true);
+        f()
+    })
 }
 
 /// Like [`as_owner`], for a statement that queues a deferred trigger of gundb's. A restricted operation cannot do that.
@@ -468,7 +471,7 @@ pub fn without_forced_row_security<T>(f: impl FnOnce() -> Result<T>) -> Result<T
         pg_sys::GetUserIdAndSecContext(&mut user, &mut context);
         pg_sys::SetUserIdAndSecContext(user, context | pg_sys::SECURITY_NOFORCE_RLS as i32);
     }
-    let _restores = RoleGuard(user, context);
+    let _restores = RoleGuard(user, context, IS_BORROWED.get());
     f()
 }
 
@@ -486,6 +489,15 @@ pub fn owner_of(table: Oid) -> Result<Oid> {
     }
 }
 
+/// Runs code of a role's under the caller's search path, on which its functions may rely. What it sets is taken back.
+pub fn as_role_unpinned<T>(role: Oid, f: impl FnOnce() -> T) -> T {
+    // SAFETY: a NUL-terminated setting.
+    let path = unsafe { CStr::from_ptr(pg_sys::namespace_search_path) }.to_owned();
+    let _settings = GucGuard::new(c"search_path", &path);
+    let _role = RoleGuard::new(role);
+    f()
+}
+
 fn as_role<T>(role: Oid, f: impl FnOnce() -> Result<T>) -> Result<T> {
     let _pinned = pinned_path();
     let _role = RoleGuard::new(role);
@@ -493,7 +505,16 @@ fn as_role<T>(role: Oid, f: impl FnOnce() -> Result<T>) -> Result<T> {
 }
 
 /// Restores the previous role and security context when it drops, also while an error unwinds.
-struct RoleGuard(Oid, i32);
+struct RoleGuard(Oid, i32, bool);
+
+thread_local! {
+    static IS_BORROWED: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Returns true within [`as_owner`], unless another role was taken since.
+pub fn has_borrowed_rights() -> bool {
+    IS_BORROWED.get()
+}
 
 impl RoleGuard {
     #[inline(never)]
@@ -505,7 +526,7 @@ impl RoleGuard {
             let changed = pg_sys::SECURITY_LOCAL_USERID_CHANGE | pg_sys::SECURITY_RESTRICTED_OPERATION;
             pg_sys::SetUserIdAndSecContext(role, context | changed as i32);
         }
-        RoleGuard(user, context)
+        RoleGuard(user, context, IS_BORROWED.replace(false))
     }
 }
 
@@ -514,6 +535,7 @@ impl Drop for RoleGuard {
     fn drop(&mut self) {
         // SAFETY: gives back what was saved; does not raise.
         unsafe { pg_sys::SetUserIdAndSecContext(self.0, self.1) };
+        IS_BORROWED.set(self.2);
     }
 }
 

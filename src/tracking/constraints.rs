@@ -2,6 +2,7 @@
 //!
 //! Unsafe: the relation cache, expression trees.
 
+use crate::pg::index::trees;
 use crate::pg::relation::{attribute, cells, find_key};
 use pgrx::pg_sys::{self, Oid};
 use std::collections::BTreeSet;
@@ -68,8 +69,9 @@ pub unsafe fn of(relation: pg_sys::Relation) -> Vec<Constraint> {
             let form = &*(*index).rd_index;
             if (form.indisunique || form.indisexclusion) && Some(oid) != table_key && form.indisvalid {
                 let mut key = with_sources(relation, form.indkey.values.as_slice(form.indnkeyatts as usize));
-                key.append(&mut named_by(relation, pg_sys::RelationGetIndexExpressions(index).cast()));
-                let places = &key | &named_by(relation, pg_sys::RelationGetIndexPredicate(index).cast());
+                let [expressions, predicate] = trees(index);
+                key.append(&mut named_by(relation, expressions.cast()));
+                let places = &key | &named_by(relation, predicate.cast());
                 let (is_exclusion, nulls_clash) = (form.indisexclusion, form.indnullsnotdistinct);
                 let kind = Kind::Unique(UniqueIndex {
                     oid,
@@ -104,7 +106,7 @@ unsafe fn digest_of_form(index: pg_sys::Relation) -> String {
     };
     // SAFETY: an open index; the texts are NUL-terminated.
     let (form, trees) = unsafe {
-        let trees = [pg_sys::RelationGetIndexExpressions(index), pg_sys::RelationGetIndexPredicate(index)];
+        let trees = trees(index);
         (&*(*index).rd_index, trees.map(|tree| CStr::from_ptr(pg_sys::nodeToString(tree.cast())).to_string_lossy()))
     };
     let kinds = [form.indisexclusion.then_some("exclusion"), form.indnullsnotdistinct.then_some("nulls")];

@@ -229,7 +229,7 @@ pub fn after(Afterwards { altered, rewrites, guards_keys, sequence, tasks }: Aft
     if now.layout(origin) != before.layout(origin) {
         migration::share_columns(&before, &now, origin)?;
     }
-    if !migration::follow_types(&before, &*first::reread(&now)?, &statement.computed)? {
+    if !migration::follow_types(&before, &*first::reread(&now)?, &statement)? {
         return Err(key_is_fixed(now.table)?.into());
     }
     if statement.changes_sequences { confine_sequences(now.table) } else { Ok(()) }

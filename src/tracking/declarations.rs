@@ -4,6 +4,7 @@
 use crate::catalog;
 use crate::error::Result;
 use crate::pg::spi;
+use crate::state::stream;
 use crate::tracking::options::definitions::{self, Confirmation, Declared, OPTIONS_CONFIRMED, TABLE_OPTIONS};
 use gundb_core::SiteId;
 use gundb_core::tracked::options::TableOptions;
@@ -198,8 +199,10 @@ pub fn stream_for(name: String) -> Result<String> {
 /// Returns true if this site has tracked a table only after the backup from which it was restored. Whatever table has
 /// that name now has never had the rows of the history.
 pub fn has_come_back(stream: &str) -> Result<bool> {
-    // Versions that declare no types keep no notes on columns either.
-    Ok(Declarations::read(stream)?.own_layout()?.is_some_and(|layout| !layout.types.is_empty())
+    // Tracking leaves notes and an index. Earlier versions have left only one of them, or declared no types.
+    let history = stream::table_by_name(stream)?.map(stream::of_table).transpose()?.flatten();
+    Ok(history.is_none_or(|history| history.by_key_but_updates.is_none())
+        && Declarations::read(stream)?.own_layout()?.is_some_and(|layout| !layout.types.is_empty())
         && catalog::notes_columns()?
         && catalog::column_bases(stream)?.is_empty())
 }

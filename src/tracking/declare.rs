@@ -170,12 +170,12 @@ fn resume(table: Oid, name: &str, stream_table: Oid, options: &Options) -> Resul
     if origin.is_none() && (options.only_join || catalog::tracked_at(name)?.is_some()) {
         return Err(not_arrived(name).into());
     }
+    let is_back = has_come_back(name)?;
     follow_cut(stream_table)?;
     catalog::adopt_history(stream_table, table)?;
     index(stream_table)?;
     let origin = origin.map_or_else(run::site, Ok)?;
     let has_members = declarations.layouts(Some(origin)).any(|(site, _)| !own.contains(site));
-    let joins = has_members || has_events_of_others(stream_table, &own)? || has_come_back(name)?;
     let Arguments { values: arguments, doubt } =
         stage::arguments_among(table, name, &declarations.layouts_of(Some(origin)), blank.as_deref())?;
     if let Some(doubt) = doubt.filter(|_| has_members && !options.theirs) {
@@ -187,7 +187,7 @@ fn resume(table: Oid, name: &str, stream_table: Oid, options: &Options) -> Resul
     }
     as_table_owner(table, || catalog::create_track_triggers(table, stream_table, &tracked.arguments))?;
     reveal::after_pause(&tracked)?;
-    if joins {
+    if has_members || is_back || has_events_of_others(stream_table, &own)? {
         let only_here = tracked.columns.iter().filter(|column| !declarations.knows(&column.declared));
         join::give_rows(&tracked, &first::properties(only_here), options.theirs)?;
         merge::rewrite_all(&tracked, None)?;

@@ -10,6 +10,7 @@ use crate::tracking::content::{Before, Content, Row};
 use crate::tracking::conversion::{loses, shown};
 use crate::tracking::first::{self, Proposals};
 use crate::tracking::partitions::hidden;
+use crate::tracking::statement::Statement;
 use crate::tracking::table::Tracked;
 use crate::tracking::told::{ANYTHING_ELSE, ExpectedRow, own_text, told};
 use crate::tracking::{defaults, merge, sync};
@@ -65,22 +66,23 @@ enum Cast {
     Computed,
 }
 
-/// Compares the columns whose type has changed with their events. `computed` are the names of those with an expression
-/// in USING. Returns false if keys of a shared table have changed.
-pub fn follow_types(before: &Tracked, now: &Tracked, computed: &[String]) -> Result<bool> {
+/// Compares the columns whose type has changed with their events.
+/// Returns false if keys of a shared table have changed.
+pub fn follow_types(before: &Tracked, now: &Tracked, statement: &Statement) -> Result<bool> {
     let pair = |(number, new): (usize, &'_ Column)| {
         let old = before.columns.iter().position(|old| old.place == new.place)?;
         let was = &before.columns[old];
         // Sites that have a text already may have written what the old type has read in its own way, as 01067 for 1067.
         let may_be_respelt =
             was.characters_max.is_none() && new.characters_max.is_some() && !was.other_types.is_empty();
-        (computed.contains(&new.name) || !was.fits_into(new) || may_be_respelt).then_some((number, old))
+        (statement.converted.contains(&new.name) || !was.fits_into(new) || may_be_respelt).then_some((number, old))
     };
     let changed = now.columns.iter().enumerate().filter_map(pair).collect::<Vec<_>>();
     if changed.is_empty() {
         return Ok(true);
     }
-    let (is_shared, mut outdated, mut has_same_keys) = (now.declarations.is_shared()?, Vec::new(), true);
+    let (is_shared, mut outdated) = (now.declarations.is_shared()?, Vec::new());
+    let mut has_same_keys = !now.key_names().iter().any(|name| statement.computed.contains(name));
     sync::appending_for_each_key(now, |content, key, row, history| {
         let Some((row, events)) = row.zip(history.row().map(|row| told(now, &row))) else {
             has_same_keys &= row.is_none() || changed.iter().all(|(new, _)| !now.key.contains(new));

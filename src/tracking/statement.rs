@@ -18,6 +18,8 @@ pub struct Statement {
     pub altered: Option<Oid>,
     /// Columns whose values it replaces by something else than a cast of them.
     pub computed: Vec<String>,
+    /// Columns with any USING. A cast too may lead through a type that changes the values.
+    pub converted: Vec<String>,
     /// True if it may write rows again without firing triggers.
     pub rewrites: bool,
     /// True if it may do so to a partition alone, whose columns cannot be changed by themselves.
@@ -52,6 +54,8 @@ pub enum PartitionChange {
     /// ATTACH PARTITION, or CREATE TABLE ... PARTITION OF.
     Add {
         parent: Oid,
+        /// The mode in which PostgreSQL locks it.
+        lock: u32,
     },
     Detach {
         parent: Oid,
@@ -114,7 +118,9 @@ pub unsafe fn read(node: *const pg_sys::Node) -> Result<Option<Statement>> {
                     }
                     if command.subtype == pg_sys::AlterTableType::AT_AlterColumnType {
                         let name = CStr::from_ptr(command.name);
-                        if !is_cast_of((*command.def.cast::<pg_sys::ColumnDef>()).raw_default, name) {
+                        let using = (*command.def.cast::<pg_sys::ColumnDef>()).raw_default;
+                        it.converted.extend((!using.is_null()).then(|| name.to_string_lossy().into_owned()));
+                        if !is_cast_of(using, name) {
                             it.computed.push(name.to_string_lossy().into_owned());
                         }
                     }
@@ -124,11 +130,14 @@ pub unsafe fn read(node: *const pg_sys::Node) -> Result<Option<Statement>> {
             T_CreateStmt | T_CreateForeignTableStmt => {
                 let parents = elements((*node.cast::<pg_sys::CreateStmt>()).inhRelations);
                 it.relatives = parents.filter_map(|name| relation(name.cast()).transpose()).collect::<Result<_>>()?;
+                let pg_sys::CreateStmt { if_not_exists, relation: name, .. } = *node.cast::<pg_sys::CreateStmt>();
                 if it.relatives.is_empty() {
                     return Ok(None);
                 }
                 if !(*node.cast::<pg_sys::CreateStmt>()).partbound.is_null() {
-                    it.partition = it.relatives.pop().map(|parent| PartitionChange::Add { parent });
+                    let is_skipped = if_not_exists && exists_where_created(name);
+                    let lock = if is_skipped { pg_sys::AccessShareLock } else { pg_sys::AccessExclusiveLock };
+                    it.partition = it.relatives.pop().map(|parent| PartitionChange::Add { parent, lock });
                 }
                 it.tables = Some(Vec::new());
             }
@@ -197,6 +206,11 @@ unsafe fn referenced(node: *mut pg_sys::Node) -> Result<Vec<Oid>> {
     }
 }
 
+unsafe fn exists_where_created(name: *const pg_sys::RangeVar) -> bool {
+    // SAFETY: catalog lookups for the caller's node.
+    unsafe { pg_sys::get_relname_relid((*name).relname, pg_sys::RangeVarGetCreationNamespace(name)) != Oid::INVALID }
+}
+
 /// Reads ATTACH or DETACH PARTITION, which is the only command of its statement.
 unsafe fn of_partition(parent: Oid, command: &pg_sys::AlterTableCmd) -> Result<Option<Statement>> {
     use pg_sys::AlterTableType::{AT_AttachPartition, AT_DetachPartition, AT_DetachPartitionFinalize};
@@ -210,7 +224,7 @@ unsafe fn of_partition(parent: Oid, command: &pg_sys::AlterTableCmd) -> Result<O
     let mut it = Statement { tables: Some(Vec::new()), ..Statement::default() };
     if command.subtype == AT_AttachPartition {
         it.relatives.extend(table);
-        it.partition = Some(PartitionChange::Add { parent });
+        it.partition = Some(PartitionChange::Add { parent, lock: pg_sys::ShareUpdateExclusiveLock });
     } else {
         let is_concurrent = node.concurrent || command.subtype == AT_DetachPartitionFinalize;
         it.partition = table.map(|table| PartitionChange::Detach { parent, table, is_concurrent });

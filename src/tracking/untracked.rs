@@ -85,7 +85,7 @@ pub fn refuse_forgotten_rows(tracked: &Tracked) -> Result<()> {
     let _settings = Settings::pin();
     let (mut gone, mut values) = (Vec::new(), Vec::new());
     for key in with_histories(tracked, Visibility::Latest, forgotten_keys)? {
-        if let Some(of_key) = readable_key(tracked, &key)? {
+        if let Some(of_key) = spi::as_table_owner(tracked.table, || readable_key(tracked, &key))? {
             gone.push(key);
             values.push(of_key);
         }

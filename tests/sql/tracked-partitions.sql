@@ -216,6 +216,9 @@ CREATE TABLE plain (id int PRIMARY KEY);
 INSERT INTO plain VALUES (1);
 SELECT gundb.track_table('plain');
 ALTER TABLE plain ALTER id TYPE numeric(8,2);
+ALTER TABLE plain ADD note text;
+INSERT INTO plain VALUES (2, 'b');
+ALTER TABLE plain ALTER id TYPE numeric(8,2) USING 3 - id;
 SELECT count(*) FROM gundb.check_view('plain');
 
 -- Forgetting reads a key as the table's owner.

@@ -33,10 +33,10 @@ pub fn lock(statement: &Statement) -> Result<Vec<Oid>> {
     let (mut tables, mut mode) = (Vec::new(), pg_sys::AccessExclusiveLock);
     match statement.partition {
         _ if wal::is_in_recovery() => {}
-        Some(PartitionChange::Add { parent })
+        Some(PartitionChange::Add { parent, lock })
             if catalog::is_tracked(partition::root(parent)?)? && catalog::owns_table(parent, false)? =>
         {
-            (tables, mode) = (vec![parent], pg_sys::ShareUpdateExclusiveLock);
+            (tables, mode) = (vec![parent], lock);
         }
         Some(PartitionChange::Detach { parent, table, is_concurrent }) if catalog::owns_table(parent, false)? => {
             (tables, mode) = (vec![parent], lock_of_detach(is_concurrent));
@@ -44,7 +44,7 @@ pub fn lock(statement: &Statement) -> Result<Vec<Oid>> {
         }
         None if statement.drops_tables => {
             for &table in statement.tables.iter().flatten() {
-                if catalog::owns_table(table, true)? && !catalog::is_tracked(table)? {
+                if catalog::owns_table(table, true)? {
                     tables.extend(partition::path(table)?.into_iter().take(2).rev());
                 }
             }
@@ -62,7 +62,7 @@ fn lock_of_detach(is_concurrent: bool) -> u32 {
 /// Runs before a statement.
 pub fn before(statement: &Statement) -> Result<Vec<Task>> {
     match statement.partition {
-        Some(PartitionChange::Add { parent }) => {
+        Some(PartitionChange::Add { parent, .. }) => {
             return Ok(vec![Task::Join { parent, earlier: partition::children(parent)? }]);
         }
         Some(PartitionChange::Detach { parent, table, is_concurrent }) => {

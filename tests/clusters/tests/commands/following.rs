@@ -385,3 +385,26 @@ async fn partition_that_was_dumped_while_it_left_comes_back_with_present_rows() 
     copy.run("SELECT gundb.take_over()").await;
     until(&copy, "SELECT ARRAY(SELECT id FROM sale) = '{2}' AND NOT EXISTS (TABLE gundb.table_hidden)").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn index_or_statistics_of_a_step_run_no_code_as_the_superuser() {
+    let pair = Pair::following().await;
+    let Pair { hub, north, .. } = &pair;
+    north.run("SET LOCAL gundb.share_ddl = off; CREATE SEQUENCE escapes").await;
+    pair.migrate(
+        "CREATE FUNCTION probe() RETURNS bool IMMUTABLE LANGUAGE plpgsql SET search_path = public AS $$BEGIN
+             PERFORM nextval(to_regclass('escapes')) WHERE current_user = 'postgres'; RETURN true; END$$;
+         CREATE UNIQUE INDEX ON product (id) WHERE probe(); CREATE INDEX ON moves (key) WHERE probe();
+         CREATE STATISTICS probed ON (probe() AND key IS NULL) FROM tracked.product_events",
+    )
+    .await;
+    pair.until_north("1 done").await;
+    north.run("SET LOCAL gundb.share_ddl = off; SET LOCAL ROLE shop; ALTER TABLE product DROP price CASCADE").await;
+    hub.run("UPDATE product SET price = 7; SELECT gundb.append('moves', 'Moved')").await;
+    until_says(north, "SELECT message FROM gundb.health", "has written to it since").await;
+    north.run("SELECT gundb.self_check()").await;
+    has(pair.at(1).fails(&["verify"]).1, "does not call function public.probe");
+    assert_eq!(north.refusal("SELECT gundb.restamp(true)").await, "42501");
+    assert_eq!(north.value("SELECT is_called FROM escapes").await, "f");
+    north.run("SET LOCAL gundb.share_ddl = off; DROP FUNCTION probe CASCADE; SELECT gundb.uninstall()").await;
+}
