@@ -2,7 +2,7 @@
 # Instructions per operation of gundb and its rivals on PostgreSQL 15, counted by callgrind. Other load on the machine
 # does not change them. `make bench NAME=instructions` builds a release and calls this.
 #
-#   instructions.sh [ROW ...]   insert view daily update bulk read query · arrive live relay · partitions released
+#   instructions.sh [ROW ...]   insert view daily update bulk read query · arrive live relay · partitions scopes released
 #
 #   BENCH_BEFORE=FILE           the results.tsv of a build without signatures, as a further rival
 #   BENCH_RELEASED=DIRECTORY    for the row released: a checkout of 0.4.0, after its `make bench-queries`
@@ -13,7 +13,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-readonly all_rows='insert view daily update bulk read query arrive live relay partitions'
+readonly all_rows='insert view daily update bulk read query arrive live relay partitions scopes'
 rows=" ${*:-$all_rows} "
 for row in $rows; do
     [[ " $all_rows released " == *" $row "* ]] || { sed -n '5s/^# *//p' "$0" >&2; exit 2; }
@@ -481,6 +481,18 @@ released_view() {
     PGDATABASE=updated count_tickets k-ticket
 }
 
+# pack_updates TABLE ...: packs two backlogs of the author for each.
+pack_updates() {
+    local table round
+    for table in "$@"; do
+        for round in 1 2; do
+            prepare -d author -c "DO \$\$ BEGIN FOR i IN 1 .. $((2 * n)) LOOP
+                UPDATE $table $change = 1 + (i * 7919 + $round) % 5000; COMMIT; END LOOP; END \$\$"
+            pack "${table}_backlog_$round"
+        done
+    done
+}
+
 # --- 100 partitions beside a plain table ------------------------------------------------------------------------------
 
 # pack NAME: keeps the new events of the database "author" as bundles in a table of this site.
@@ -491,7 +503,7 @@ pack() {
 }
 
 partitions() {
-    local table round added import='SELECT gundb.import_bundle(bundle) FROM'
+    local table added import='SELECT gundb.import_bundle(bundle) FROM'
     local track="SELECT gundb.track_table('whole'), gundb.track_table('split')"
     start
     create_database author
@@ -504,13 +516,7 @@ partitions() {
         -c "SELECT bench.make_partitioned('split', 'whole'), bench.make_partitioned('split_untracked', 'whole')"
     await one "to_regclass('tracked.split') IS NOT NULL AND NOT EXISTS (SELECT FROM gundb.staged)"
     prepare -c "$track" -c 'INSERT INTO split_untracked TABLE whole' -c 'VACUUM ANALYZE'
-    for table in whole split; do
-        for round in 1 2; do
-            prepare -d author -c "DO \$\$ BEGIN FOR i IN 1 .. $((2 * n)) LOOP
-                UPDATE $table $change = 1 + (i * 7919 + $round) % 5000; COMMIT; END LOOP; END \$\$"
-            pack "${table}_backlog_$round"
-        done
-    done
+    pack_updates whole split
     restart_counted
     for table in whole split; do
         count_once "k-spread-$table" $((2 * n)) "$import ${table}_backlog_1" "$import ${table}_backlog_2"
@@ -521,10 +527,42 @@ partitions() {
     done
 }
 
+# --- three scopes beside a plain table --------------------------------------------------------------------------------
+
+scopes() {
+    local table import='SELECT gundb.import_bundle(bundle) FROM'
+    local track="SELECT gundb.track_schema(tables => '{flat, flat_line, scoped, scoped_line}', options => '{
+        \"scoped\": {\"scope\": \"place\"}, \"flat\": {\"scope\": false}, \"flat_line\": {\"scope\": false}}', skip => '{packed}')"
+    start
+    create_database author
+    create_database one
+    local -x PGDATABASE=one
+    for table in flat scoped; do
+        local line="CREATE TABLE ${table}_line (id uuid PRIMARY KEY DEFAULT gen_random_uuid(), product bigint REFERENCES $table)"
+        prepare -d author -c "SELECT bench.make_products('$table', 5000)" -c "UPDATE $table SET place = id % 3" -c "$line"
+        prepare -c "SELECT bench.make_products('$table', 0)" -c "$line"
+    done
+    prepare -d author -c "$track" -c 'CREATE TABLE packed AS SELECT NULL::gundb.clock AS clock'
+    pack first_rows
+    prepare -c "$import first_rows"
+    await one "to_regclass('tracked.flat') IS NOT NULL AND NOT EXISTS (SELECT FROM gundb.staged)"
+    prepare -c "$track"
+    await one '(SELECT count(*) FROM scoped) = 5000'
+    prepare -c 'VACUUM ANALYZE'
+    pack_updates flat scoped
+    restart_counted
+    for table in flat scoped; do
+        count_once "k-spread-$table" $((2 * n)) "$import ${table}_backlog_1" "$import ${table}_backlog_2"
+        count "k-update-$table" "UPDATE $table $change = 1 + :id % 5000;"
+        count "k-child-$table" "INSERT INTO ${table}_line (product) VALUES (1 + :id % 5000);"
+    done
+}
+
 if wants insert view daily update bulk read query; then one_site; fi
 if wants arrive live; then two_sites; fi
 if wants relay; then three_sites; fi
 if wants partitions; then partitions; fi
+if wants scopes; then scopes; fi
 if wants released; then released_view; fi
 python3 "$here/report.py" /dev/null "$out/results.tsv" <(sed 's/^/before-/' "${BENCH_BEFORE:-/dev/null}") |
     tee "$out/report.md"

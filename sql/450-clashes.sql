@@ -28,7 +28,7 @@ BEGIN
                     WHERE ROW(%6$s) IS NOT NULL AND '
                       || CASE WHEN of_clashes
                               THEN 'EXISTS (SELECT FROM gundb.clashed_values(%5$s, %10$L) v, %8$s p WHERE %9$s AND %11$s)'
-                              ELSE 'NOT EXISTS (SELECT FROM %8$s p WHERE %9$s)' END,
+                              ELSE 'NOT EXISTS (SELECT FROM %8$s p WHERE %9$s%12$s)' END,
                   k.conrelid,
                   (SELECT format(CASE count(*) WHEN 0 THEN 'c.ctid' WHEN 1 THEN '%s' ELSE 'jsonb_build_array(%s)' END,
                                  string_agg('c.' || quote_ident(a.attname), ', ' ORDER BY place))
@@ -38,10 +38,17 @@ BEGIN
                           generate_series(0, i.indnkeyatts - 1) place, pg_attribute a
                     WHERE a.attrelid = k.conrelid AND a.attnum = i.indkey[place]),
                   k.conname, n.names, k.confrelid, n.list, gundb.open_table(k.conrelid), gundb.open_table(k.confrelid),
-                  n.is_parent, n.parent_names, n.has_clashed)
+                  n.is_parent, n.parent_names, n.has_clashed,
+                  -- A parent in another scope is missing for the sites that hold only the child's.
+                  (SELECT format(' AND c.gundb_scope IS NOT DISTINCT FROM p.%I::text',
+                                 coalesce(gundb.table_options(k.confrelid)->>'scope', 'gundb_scope'))
+                     FROM pg_attribute a
+                    WHERE a.attrelid = k.conrelid AND a.attname = 'gundb_scope'
+                      AND gundb.table_options(coalesce(pg_partition_root(a.attrelid), a.attrelid))->'by' = to_jsonb(n.own_names)))
       INTO query
       FROM pg_constraint k,
            LATERAL (SELECT string_agg(c.attname, ', ' ORDER BY u.place) AS names,
+                           array_agg(c.attname::text ORDER BY u.place) AS own_names,
                            array_agg(p.attname::text ORDER BY u.place) AS parent_names,
                            string_agg('c.' || quote_ident(c.attname), ', ' ORDER BY u.place) AS list,
                            string_agg(format('p.%I OPERATOR(%s.%s) c.%I', p.attname, o.oprnamespace::regnamespace, o.oprname, c.attname),

@@ -109,15 +109,16 @@ CREATE VIEW gundb.conflict AS
       FROM gundb.stream_table s, LATERAL gundb.id_conflicts(s.name) i
      WHERE s.name <> 'gundb' AND pg_catalog.has_table_privilege(s.relid, 'SELECT') AND NOT pg_catalog.row_security_active(s.relid)
        -- Sites that settle one clash may name the constraint differently.
-       AND s.name NOT IN (SELECT t.stream FROM gundb.tracked_tables() t)
+       AND s.name NOT IN (SELECT t.stream FROM gundb.tracked_tables() t) AND s.relid::text NOT LIKE 'tracked."%/%'
     UNION ALL
-    SELECT c.kind, s.name, t."table", c.key, c."column", c.winner, c.winner_value, c.other, c.other_value, NULL, NULL,
+    SELECT c.kind, o.name, t."table", c.key, c."column", c.winner, c.winner_value, c.other, c.other_value, NULL, NULL,
            gundb.id_of(c.winner), gundb.author_of(c.winner), gundb.id_of(c.other), gundb.author_of(c.other)
       FROM gundb.tracked_tables() t JOIN gundb.stream_table s ON s.name = t.stream,
            LATERAL (SELECT * FROM gundb.table_conflicts(t."table")
                      WHERE pg_catalog.has_table_privilege(t."table", 'SELECT') AND NOT pg_catalog.row_security_active(t."table")
                        AND pg_catalog.has_table_privilege(s.relid, 'SELECT') AND NOT pg_catalog.row_security_active(s.relid)
                     OFFSET 0) c
+      JOIN gundb.stream_table o ON gundb.stream_id(o.name) = gundb.stream_of(c.winner)
     UNION ALL
     SELECT 'orphan', t.stream, o.child, o.key, o.columns, NULL, NULL, NULL, o.parent_key, NULL, NULL, NULL, NULL, NULL, NULL
       FROM gundb.tracked_tables() t, LATERAL gundb.orphans(t."table") o;

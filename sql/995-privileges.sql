@@ -23,13 +23,14 @@ DECLARE
     monitor_functions CONSTANT name[] := '{
         adoptions, check_health, clock_figures, disk_free, health_checks, health_finding, ignored_events, judge_health,
         judge_keys, judge_members, judge_retention, judge_self_check, judge_sites, known_peers, lag_figures,
-        name_if_known, peer_lag, peer_states, revocations, site_states, standing, status, suspect_views, table_problems}';
+        name_if_known, peer_lag, peer_states, revocations, scope_states, site_states, standing, status, suspect_views,
+        table_problems}';
     -- pg_dump reads the sequences.
     public_relations CONSTANT name[] := '{
         conflict, consumer, definition, difference, event_type, forgotten, hlc_mark, key_block, migration, parked, pending,
         packed_span, retention, schema_status, site, span, stream, stream_table, tracked_table, transaction_span, view, view_number}';
     monitor_relations CONSTANT name[] := '{
-        expected_contact, health, lag, peer_status, problem, revocation, site_status}';
+        expected_contact, health, lag, peer_status, problem, revocation, scope, site_status}';
     everybody CONSTANT oid := 0;
     monitor CONSTANT oid := 'pg_monitor'::regrole;
     made_later oid[] := '{}';

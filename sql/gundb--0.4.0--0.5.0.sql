@@ -53,7 +53,11 @@ CREATE OR REPLACE VIEW gundb.tracked_table AS SELECT t.*, gundb.hidden_ranges(t.
 
 -- include 470-partitions.sql
 
+-- include 480-scopes.sql
+
 -- replace 500-past.sql id_conflicts
+
+-- replace 500-past.sql conflict
 
 -- include 520-recent.sql
 

@@ -5,13 +5,16 @@
 //! number of transactions, since merging goes on noting meanwhile.
 
 use crate::catalog::KeyNote;
+use crate::catalog::PartId;
 use crate::error::Result;
 use crate::pg::call::ret;
 use crate::pg::scan::Visibility;
 use crate::pg::{advisory, spi};
 use crate::state::stream::Stream;
 use crate::tracking::closed::HeldHistory;
+use crate::tracking::histories::contested_parts;
 use crate::tracking::histories::with_histories;
+use crate::tracking::part;
 use crate::tracking::{conflicts, table};
 use crate::view::conflict::judge;
 use crate::view::fold::is_noted;
@@ -20,6 +23,7 @@ use crate::view::table::ViewTable;
 use crate::{catalog, sql_function};
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use pgrx::pg_sys::{self, Oid};
+use std::collections::HashSet;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
@@ -33,6 +37,8 @@ pub struct Review {
     left: Vec<Oid>,
     /// Its last key so far, after the view's number and whether only noted keys are read.
     after: Option<((i32, bool), String)>,
+    /// The streams of its scopes that are left, once it has begun. The last one is under review.
+    scopes: Vec<String>,
     /// True if only the keys of tracked tables are reviewed whose conflicts have not been counted.
     only_uncounted: bool,
 }
@@ -46,7 +52,7 @@ impl Review {
             let gone = catalog::contested_relations()?.into_iter().filter(|relation| !left.contains(relation));
             gone.map(Some).try_for_each(catalog::clear_contested)?;
         }
-        Ok(Review { left, after: None, only_uncounted: false })
+        Ok(Review { left, after: None, scopes: Vec::new(), only_uncounted: false })
     }
 
     /// Begins to count the new conflicts in the tables of these streams.
@@ -55,11 +61,14 @@ impl Review {
         if catalog::find_extension()?.is_some() && catalog::takes_options()? {
             left = match streams.contains(SYSTEM_STREAM) {
                 true => catalog::tracked_tables()?.into_iter().map(|(table, _)| table).collect(),
-                false => streams.iter().filter_map(|name| table::of_stream(name).transpose()).collect::<Result<_>>()?,
+                false => {
+                    let tables = streams.iter().map(|name| part::tables_in(name)).collect::<Result<Vec<_>>>()?;
+                    HashSet::<Oid>::from_iter(tables.concat()).into_iter().collect()
+                }
             };
         }
         let left = if left.is_empty() { left } else { catalog::uncounted_among(left.into_iter())? };
-        Ok(Review { left, after: None, only_uncounted: true })
+        Ok(Review { left, after: None, scopes: Vec::new(), only_uncounted: true })
     }
 
     pub fn is_done(&self) -> bool {
@@ -70,6 +79,7 @@ impl Review {
     pub fn skip(&mut self) {
         self.left.pop();
         self.after = None;
+        self.scopes.clear();
     }
 
     /// Reviews some keys. If the transaction does not commit, [`Review::skip`] must follow.
@@ -93,39 +103,54 @@ impl Review {
                 unchanged(stream, || {
                     // SAFETY: the relation is open.
                     let is_contested = unsafe { judge(open, stream, &view)? };
+                    let keys_after =
+                        |after: Option<&str>| catalog::keys_after(stream.table, &stream.label, after, KEYS_AT_ONCE);
                     // A deferred event may settle a key, and then be left out.
                     Ok(!catalog::has_deferred(view.number)?
-                        && self
-                            .next(relation, view.number, stream, |key| Ok(is_contested(key)?.then(KeyNote::default)))?)
+                        && self.next(relation.into(), view.number, stream, keys_after, |key| {
+                            Ok(is_contested(key)?.then(KeyNote::default))
+                        })?)
                 })
             });
         }
         let Some(tracked) = table::find(relation)? else { return Ok(false) };
-        with_histories(&tracked, Visibility::Snapshot, |histories| {
+        if self.scopes.is_empty() {
+            self.scopes.extend(contested_parts(&tracked)?.iter().map(|part| part.stream_name().to_owned()));
+        }
+        let Some(part) = self.scopes.last().and_then(|name| tracked.part_in(name)) else {
+            let is_unsearched = tracked.parts()?.is_empty() && catalog::search_of(relation, 0)? != Some(true);
+            return if is_unsearched { catalog::skip_search(relation).map(|()| false) } else { Ok(false) };
+        };
+        let has_more = with_histories(&part, Visibility::Snapshot, |histories| {
             let held = HeldHistory::of(histories)?;
             let note = |key: &str| conflicts::review(histories, &held, key);
-            unchanged(histories.stream, || self.next(relation, 0, histories.stream, note))
-        })
+            let keys_after = |after: Option<&str>| histories.keys_after(after, KEYS_AT_ONCE as usize);
+            unchanged(histories.stream, || self.next(part.id(), 0, histories.stream, keys_after, note))
+        })?;
+        self.scopes.pop_if(|_| !has_more);
+        Ok(!self.scopes.is_empty())
     }
 
     /// Reviews the next keys. `note` returns None for a settled key.
     fn next(
         &mut self,
-        relation: Oid,
+        part: PartId,
         view: i32,
         stream: &Stream,
+        keys_after: impl Fn(Option<&str>) -> Result<Vec<String>>,
         note: impl Fn(&str) -> Result<Option<KeyNote>>,
     ) -> Result<bool> {
+        let relation = part.table;
         let search = if self.only_uncounted { Some(true) } else { catalog::search_of(relation, view)? };
         let is_done = search == Some(true);
         let after = self.after.take().filter(|(of, _)| search.is_some() && *of == (view, is_done)).map(|(_, key)| key);
         let keys = match is_done {
-            true => catalog::noted_after(relation, after.as_deref(), self.only_uncounted, KEYS_AT_ONCE)?,
+            true => catalog::noted_after(part, after.as_deref(), self.only_uncounted, KEYS_AT_ONCE)?,
             // A policy would hide keys from the search.
             false if spi::as_table_owner(stream.table, || catalog::has_row_security(stream.table))? => {
                 return Ok(false);
             }
-            false => catalog::keys_after(stream.table, &stream.label, after.as_deref(), KEYS_AT_ONCE)?,
+            false => keys_after(after.as_deref())?,
         };
         if search.is_none() {
             catalog::begin_search(relation, view)?;
@@ -143,7 +168,7 @@ impl Review {
         }
         if reviewed.len() < keys.len() || keys.len() == KEYS_AT_ONCE as usize {
             self.after = reviewed.pop().map(|key| ((view, is_done), key));
-        } else if !is_done {
+        } else if !is_done && self.scopes.len() <= 1 {
             catalog::end_search(relation, view)?;
         }
         Ok(self.after.is_some())

@@ -9,7 +9,7 @@
 #
 # The install script gundb--VERSION.sql is the concatenation of sql/[0-9]*.sql in numeric order. In an upgrade script,
 # sql/gundb--A--B.sql, the line "-- include FILE" is replaced by such a file, and "-- replace FILE" by a file whose
-# functions and views exist already. A name after FILE selects one function with its comment. DESTDIR is supported for
+# functions and views exist already. A name after FILE selects one of them with its comment. DESTDIR is supported for
 # packagers.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -27,7 +27,7 @@ write_scripts() {
         awk '$1 == "--" && ($2 == "include" || $2 == "replace") {
                  is_selected = !$4
                  while ((getline line <("sql/" $3)) > 0) {
-                     if ($4 && line ~ /^(CREATE|ALTER|COMMENT|SELECT|DO|--) /) is_selected = index(line, " FUNCTION gundb." $4 "(")
+                     if ($4 && line ~ /^(CREATE|ALTER|COMMENT|SELECT|DO|--) /) is_selected = line ~ " (FUNCTION|VIEW) gundb[.]" $4 "[( ]"
                      if ($2 == "replace") if (line ~ /^CREATE (FUNCTION|VIEW)/) sub(/^CREATE/, "CREATE OR REPLACE", line)
                      if (is_selected) print line
                  }

@@ -14,6 +14,8 @@ use crate::pg::yielding::again_after_deadlock;
 use crate::site::Site;
 use crate::state::deferred::DeferredWork;
 use crate::state::{drop_permission, preload, shared, stream, transaction};
+use crate::tracking::refusal::refuse_stranger;
+use crate::tracking::{part, scopes};
 use crate::types::stream_name;
 use crate::view::left_out::warn_of_unlisted;
 use crate::view::table::ViewTable;
@@ -56,6 +58,10 @@ sql_function! {
             }
             boundary::notice(format!("stream \"{name}\" already exists, skipping"))?;
             return Ok(Datum::from(table));
+        }
+        if let Some(&tracked) = part::tables_in(name)?.first().filter(|_| name.contains('/')) {
+            refuse_stranger(tracked)?;
+            return scopes::streams::create(name, tracked).map(Datum::from);
         }
         if as_table.is_none() {
             refuse_table_name(name)?;
@@ -123,6 +129,7 @@ sql_function! {
         catalog::refuse_if_viewed(name)?;
         catalog::refuse_if_tracked(name)?;
         crate::retention::refuse_if_relied_on(name)?;
+        scopes::leave::before(name, table)?;
         as_table_owner(table, || {
             catalog::lock_table(table)?;
             // Prevents dots of the dropped stream from being issued again, if a stream of the same name is declared
@@ -144,6 +151,7 @@ sql_function! {
         catalog::refuse_if_viewed(name)?;
         catalog::refuse_if_tracked(name)?;
         crate::retention::refuse_if_relied_on(name)?;
+        scopes::leave::before(name, table)?;
         as_table_owner(table, || {
             catalog::lock_table(table)?;
             shared::database()?.raise_lane_floor();

@@ -154,17 +154,20 @@ impl StoredLanes {
         // Tables come before views, whose rows would stay locked while the delivery waits.
         let mut tables = Vec::new();
         for one in &others {
-            tables.extend(tracking::table::of_stream(&one.0.stream.name)?.map(|table| (table, one)));
+            // SAFETY: the table is open.
+            let shares = unsafe { tracking::merge::shares(one.0.relation(), &one.0.stream, &one.2)? };
+            tables.extend(shares.into_iter().map(|(table, share)| (table, (one, share))));
         }
         let new_in_lanes = others.iter().flat_map(|(open, clock, lanes)| {
             lanes.iter().map(|(site, lane, after)| clock.get(*site, open.stream.id, *lane).saturating_sub(*after))
         });
         let count = new_in_lanes.sum();
-        tracking::merge::write_tables(&mut tables, count, |queue, table, (open, clock, lanes)| {
+        tracking::merge::write_tables(&mut tables, count, |queue, table, ((open, clock, lanes), share)| {
             begin(open, clock)?;
             // SAFETY: the table is open.
-            unsafe { tracking::merge::bring_in(queue, table, open.relation(), &open.stream, lanes, events) }
+            unsafe { tracking::merge::bring_in(queue, (table, share), open.relation(), &open.stream, lanes, events) }
         })?;
+        tracking::merge::finish_moves(tables.iter().map(|(table, _)| *table).collect())?;
         others.iter().try_for_each(|(open, clock, lanes)| begin(open, clock).and_then(|()| update_views(open, lanes)))
     }
 }

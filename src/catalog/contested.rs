@@ -3,6 +3,7 @@
 //! Must hold: notes are read and removed through the snapshot by which their events are read. A note that it does not
 //! show stays.
 
+use crate::catalog::PartId;
 use crate::catalog::argument::{hlcs, texts};
 use crate::catalog::{own_table, table_label};
 use crate::error::Result;
@@ -79,19 +80,33 @@ pub fn has_deferred(view: i32) -> Result<bool> {
 }
 
 /// Returns the only keys that can have conflicts; None if any can. Events that wait to be merged are not noted yet.
-pub fn contested_keys(relation: Oid, view: i32) -> Result<Option<Vec<String>>> {
-    if search_of(relation, view)? != Some(true) || has_deferred(view)? {
+pub fn contested_keys(part: PartId, view: i32) -> Result<Option<Vec<String>>> {
+    if search_of(part.table, view)? != Some(true) || has_deferred(view)? {
         return Ok(None);
     }
-    let statement = "SELECT key FROM gundb.contested WHERE relation = $1
-                      UNION SELECT key COLLATE \"default\" FROM gundb.table_late WHERE relation = $1 ORDER BY 1";
-    read(statement, &[arg::oid(relation)], |row| row.text(1)).map(Some)
+    let statement = format!("SELECT DISTINCT key FROM ({NOTED}) n WHERE coalesce(stream = $2, true) ORDER BY 1");
+    read(&statement, &[arg::oid(part.table), part.scope_arg()], |row| row.text(1)).map(Some)
+}
+
+const NOTED: &str = "SELECT key, stream FROM gundb.contested WHERE relation = $1
+    UNION ALL SELECT key COLLATE \"default\", gundb.stream_of(dot) FROM gundb.table_late WHERE relation = $1";
+
+/// Returns the only streams in which a table can have conflicts; None if any can.
+pub fn contested_streams(table: Oid) -> Result<Option<Vec<StreamId>>> {
+    let statement = format!("SELECT DISTINCT stream FROM ({NOTED}) n");
+    let streams = || read(&statement, &[arg::oid(table)], |row| Some(StreamId(uuid::Uuid::from_bytes(row.uuid(1)?))));
+    (search_of(table, 0)? == Some(true)).then(streams).transpose()
+}
+
+/// Removes the notes of a stream that is dropped.
+pub fn delete_contested_in(stream: StreamId) -> Result<()> {
+    write("DELETE FROM gundb.contested WHERE stream = $1", &[arg::uuid(stream.0.as_bytes())])
 }
 
 /// Returns the keys of a tracked table that may have an open clash, first those that a clash has deleted. None if that
 /// means reading a history of more than `bytes_max`, since its contested keys are not known.
-pub fn clashed_keys(table: Oid, history: Oid, bytes_max: i64) -> Result<Option<Vec<String>>> {
-    let (which, args) = match contested_keys(table, 0)? {
+pub fn clashed_keys(part: PartId, history: Oid, bytes_max: i64) -> Result<Option<Vec<String>>> {
+    let (which, args) = match contested_keys(part, 0)? {
         Some(keys) if keys.is_empty() => return Ok(Some(keys)),
         Some(keys) => ("key = ANY ($1)", vec![texts_of(&keys)]),
         None if bytes_of(history)? > bytes_max => return Ok(None),
@@ -108,8 +123,8 @@ pub fn clashed_keys(table: Oid, history: Oid, bytes_max: i64) -> Result<Option<V
 }
 
 /// Returns the keys of a tracked table that may have an open clash or overlap.
-pub fn disputed_keys(table: Oid, history: Oid) -> Result<Vec<String>> {
-    if let Some(keys) = contested_keys(table, 0)? {
+pub fn disputed_keys(part: PartId, history: Oid) -> Result<Vec<String>> {
+    if let Some(keys) = contested_keys(part, 0)? {
         return Ok(keys);
     }
     let statement = format!("SELECT key FROM ONLY {} GROUP BY key HAVING {}", table_label(history)?, is_disputable());
@@ -149,13 +164,16 @@ fn bytes_of(table: Oid) -> Result<i64> {
 }
 
 /// Returns the next noted keys, or only those that wait to be counted.
-pub fn noted_after(relation: Oid, after: Option<&str>, only_uncounted: bool, keys_max: i64) -> Result<Vec<String>> {
+pub fn noted_after(part: PartId, after: Option<&str>, only_uncounted: bool, keys_max: i64) -> Result<Vec<String>> {
     let statement = format!(
         "SELECT DISTINCT key FROM gundb.contested
-          WHERE relation = $1 AND key >= coalesce($2, '') AND key IS DISTINCT FROM $2 AND {} ORDER BY key LIMIT $3",
+          WHERE relation = $1 AND coalesce(stream = $4, true)
+            AND key >= coalesce($2, '') AND key IS DISTINCT FROM $2 AND {} ORDER BY key LIMIT $3",
         if only_uncounted { "lost IS NULL" } else { "true" }
     );
-    read(&statement, &[arg::oid(relation), arg::text_or_null(after), arg::int8(keys_max)], |row| row.text(1))
+    read(&statement, &[arg::oid(part.table), arg::text_or_null(after), arg::int8(keys_max), part.scope_arg()], |row| {
+        row.text(1)
+    })
 }
 
 /// Returns the next keys of a stream. Each costs one index lookup, however many events it has.
@@ -194,8 +212,9 @@ pub fn review_keys(
 ) -> Result<()> {
     let has_results = super::takes_options()?;
     let results = if has_results { "since, lost, overlapping, is_given_twice" } else { "NULL, NULL, NULL, NULL" };
-    let statement =
-        format!("SELECT key, ctid::text, {results} FROM gundb.contested WHERE relation = $1 AND key = ANY ($2)");
+    let statement = format!(
+        "SELECT key, ctid::text, {results} FROM gundb.contested WHERE relation = $1 AND key = ANY ($2) AND stream = $3"
+    );
     let note = |row: Row| {
         let (overlapping, is_given_twice) = (row.text_array(5).unwrap_or_default(), row.bool(6) == Some(true));
         Some((
@@ -204,7 +223,7 @@ pub fn review_keys(
             KeyNote { since: row.hlc(3), lost: row.int8(4), overlapping, is_given_twice },
         ))
     };
-    let mut notes = read(&statement, &[arg::oid(relation), texts_of(keys)], note)?;
+    let mut notes = read(&statement, &[arg::oid(relation), texts_of(keys), arg::uuid(stream.0.as_bytes())], note)?;
     notes.retain(|(key, _, note)| has_results && contested.get(key) != Some(note) || contested.remove(key).is_none());
     if !notes.is_empty() {
         let places = texts(notes.iter().map(|(_, place, _)| Some(place.as_str())));

@@ -350,6 +350,7 @@ pub struct Declared {
     pub name: String,
     /// True if it is time for the next attempt to create its table.
     pub is_due: bool,
+    pub is_scope: bool,
 }
 
 /// Returns the declared streams that have no table, except those that were dropped here. Waiting transactions count as
@@ -361,8 +362,8 @@ pub fn declared_without_table() -> Result<Vec<Declared>> {
     as_owner(|| {
         spi::connect(|spi| {
             let rows = spi.run(
-                "SELECT DISTINCT d.key,
-                        coalesce(a.since < pg_catalog.now() - least(a.tries, $2) * interval '1 s', true)
+                &format!("SELECT DISTINCT d.key,
+                        coalesce(a.since < pg_catalog.now() - least(a.tries, $2) * interval '1 s', true), {is_scope}
                    FROM (SELECT f.key, f.site FROM gundb.definition f WHERE f.type = 'StreamDeclared'
                           UNION ALL
                          SELECT e.event->>'key', s.site
@@ -370,20 +371,21 @@ pub fn declared_without_table() -> Result<Vec<Declared>> {
                                 pg_catalog.jsonb_path_query(s.document, '$.events[*] ? (@.type == \"StreamDeclared\")') AS e (event)
                           WHERE s.kind = 'stream' AND (e.event->>'stream')::uuid = $1
                           UNION ALL
-                         SELECT n.name #>> '{}', s.site
+                         SELECT n.name #>> '{{}}', s.site
                            FROM gundb.staged s, pg_catalog.jsonb_path_query(s.document, '$.declares[*]') AS n (name)
                           WHERE s.kind = 'stream') d
                    LEFT JOIN gundb.adoption a ON a.name = d.key
                   WHERE d.key IS NOT NULL
-                    AND (d.site IN (SELECT r.site FROM gundb.own_run r) OR d.site IN (SELECT f.site FROM gundb.definer f))
+                    AND (d.site IN (SELECT r.site FROM gundb.own_run r) OR d.site IN (SELECT f.site FROM gundb.definer f) OR {is_scope})
                     AND NOT EXISTS (SELECT FROM gundb.stream_table t WHERE t.name = d.key)
                     AND NOT EXISTS (SELECT FROM gundb.left_stream l WHERE l.name = d.key)
-                  ORDER BY d.key",
+                  ORDER BY d.key", is_scope = super::scope_names::names_scope("d.key")),
                 &[arg::uuid(system_stream().0.as_bytes()), arg::int8(RETRY_PAUSE_MAX.as_secs() as i64)],
                 Mode::Latest,
                 0,
             )?;
-            let declared = |row: Row| Some(Declared { name: row.text(1)?, is_due: row.bool(2)? });
+            let declared =
+                |row: Row| Some(Declared { name: row.text(1)?, is_due: row.bool(2)?, is_scope: row.bool(3)? });
             Ok(rows.iter().filter_map(declared).collect())
         })
     })

@@ -47,6 +47,9 @@ mod schema_facts;
 mod schema_lists;
 mod schema_notes;
 mod schema_roles;
+mod scope_children;
+mod scope_names;
+mod scopes;
 mod secrets;
 mod self_check;
 mod shared_views;
@@ -120,6 +123,9 @@ pub use schema_facts::*;
 pub use schema_lists::*;
 pub use schema_notes::*;
 pub use schema_roles::*;
+pub use scope_children::*;
+pub use scope_names::group_of;
+pub use scopes::*;
 pub use secrets::{
     conceal_statement, delete_peer_secrets, encrypt_secrets, lock_secrets, peer_secret, set_peer_secret,
     set_site_secrets, site_secrets,

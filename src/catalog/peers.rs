@@ -302,8 +302,11 @@ const STRANGE_STREAMS_MAX: i64 = 100;
 pub fn exclude_streams_declared_by(site: &gundb_core::SiteId, names: &[String]) -> Result<bool> {
     // The table of definitions exists only after the first definition.
     let is_declared = if super::system_table()?.is_some() {
-        "EXISTS (SELECT FROM gundb.definition d WHERE d.type = 'StreamDeclared' AND d.key = s.name
-                    AND (d.site IN (SELECT r.site FROM gundb.own_run r) OR d.site IN (SELECT f.site FROM gundb.definer f)))"
+        &format!(
+            "({} OR EXISTS (SELECT FROM gundb.definition d WHERE d.type = 'StreamDeclared' AND d.key = s.name
+                    AND (d.site IN (SELECT r.site FROM gundb.own_run r) OR d.site IN (SELECT f.site FROM gundb.definer f))))",
+            super::scope_names::names_scope("s.name")
+        )
     } else {
         "false"
     };
@@ -327,10 +330,13 @@ pub fn take_declared_streams() -> Result<bool> {
     if super::system_table()?.is_none() {
         return Ok(false);
     }
-    let statement = "DELETE FROM gundb.left_stream l
+    let is_scope = super::scope_names::names_scope("l.name");
+    let statement = &format!(
+        "DELETE FROM gundb.left_stream l
           WHERE l.declared_by IS NOT NULL
-            AND EXISTS (SELECT FROM gundb.definition d WHERE d.type = 'StreamDeclared' AND d.key = l.name
-                           AND d.site IN (SELECT f.site FROM gundb.definer f))";
+            AND ({is_scope} OR EXISTS (SELECT FROM gundb.definition d WHERE d.type = 'StreamDeclared' AND d.key = l.name
+                           AND d.site IN (SELECT f.site FROM gundb.definer f)))"
+    );
     Ok(change(statement, &[])? > 0)
 }
 

@@ -76,9 +76,11 @@ pub fn delete_differing_keys<'a>(stream: StreamId, keys: impl Iterator<Item = &'
 }
 
 /// Returns those of these keys of a tracked table that are late by the active snapshot.
-pub fn late_among<'a>(table: Oid, keys: impl Iterator<Item = &'a str>) -> Result<BTreeSet<String>> {
-    let statement = "SELECT key FROM gundb.table_late WHERE relation = $1 AND key = ANY ($2)";
-    Ok(run(Mode::Read, statement, &[arg::oid(table), texts(keys.map(Some))], |row| row.text(1))?.into_iter().collect())
+pub fn late_among<'a>(part: super::PartId, keys: impl Iterator<Item = &'a str>) -> Result<BTreeSet<String>> {
+    let statement = "SELECT key FROM gundb.table_late
+                      WHERE relation = $1 AND key = ANY ($2) AND coalesce(gundb.stream_of(dot) = $3, true)";
+    let args = [arg::oid(part.table), texts(keys.map(Some)), part.scope_arg()];
+    Ok(run(Mode::Read, statement, &args, |row| row.text(1))?.into_iter().collect())
 }
 
 /// Returns the states of these keys of a view, through the active snapshot.

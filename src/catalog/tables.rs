@@ -162,6 +162,8 @@ pub fn create_stream_table(name: &str, place: &QualifiedName, kind: StreamKind) 
     let table = format!("{}.{}", quote_identifier(&place.schema), quote_identifier(&place.table));
     let (stream, on_hlc) = (quote_literal(name), format!("CREATE INDEX ON {table} (hlc)"));
     // Programs may name a stream's index in ON CONFLICT. Only gundb writes a history, so a hash can stand for the run.
+    // The keys of one table in a scope have a prefix, which is a range only in the order of bytes.
+    let class = if kind == StreamKind::History && name.contains('/') { "pg_catalog.text_pattern_ops" } else { "" };
     let run = match kind {
         StreamKind::Events => "site, ((lane::bigint) >> 16)",
         StreamKind::History => "pg_catalog.uuid_hash_extended(site, (lane::bigint) >> 16)",
@@ -174,7 +176,7 @@ pub fn create_stream_table(name: &str, place: &QualifiedName, kind: StreamKind) 
                 // An id is unique within a run. Other runs and sites may use the same id in another row.
                 format!("CREATE UNIQUE INDEX ON {table} (id, {run})"),
                 on_hlc.clone(),
-                format!("CREATE INDEX ON {table} (key, hlc) WHERE key IS NOT NULL"),
+                format!("CREATE INDEX ON {table} (key {class}, hlc) WHERE key IS NOT NULL"),
                 format!(
                     "CREATE TRIGGER zz_gundb_stamp BEFORE INSERT ON {table}
                          FOR EACH ROW EXECUTE FUNCTION gundb.stamp({stream})"

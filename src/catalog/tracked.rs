@@ -112,10 +112,24 @@ pub fn replica_triggers(table: Oid) -> Result<Vec<String>> {
     spi::connect(|spi| Ok(spi.run(statement, &args, Mode::Read, 0)?.iter().filter_map(|row| row.text(1)).collect()))
 }
 
+/// Keeps others than gundb from appending to a history.
+pub fn guard_history(history: Oid) -> Result<()> {
+    let label = table_label(history)?;
+    let statements = [
+        format!(
+            "CREATE OR REPLACE TRIGGER gundb_guard_tracked BEFORE INSERT ON {label}
+                     FOR EACH STATEMENT EXECUTE FUNCTION gundb.guard_tracked()"
+        ),
+        format!("ALTER TABLE {label} ENABLE ALWAYS TRIGGER gundb_guard_tracked"),
+    ];
+    spi::as_owner(|| spi::connect(|spi| statements.iter().try_for_each(|one| spi.run_once(one, Mode::Write).map(drop))))
+}
+
 /// Creates the triggers that track a table, and the one that protects its stream. A blank copy has them already.
 pub fn create_track_triggers(table: Oid, stream_table: Oid, arguments: &[String]) -> Result<()> {
     super::create_truncate_triggers(table)?;
-    let (table, stream) = (table_label(table)?, table_label(stream_table)?);
+    guard_history(stream_table)?;
+    let table = table_label(table)?;
     let arguments = arguments.iter().map(|argument| quote_literal(argument)).collect::<Vec<_>>().join(", ");
     spi::connect(|spi| {
         for statement in [
@@ -130,11 +144,6 @@ pub fn create_track_triggers(table: Oid, stream_table: Oid, arguments: &[String]
             format!(
                 "ALTER TABLE {table} ENABLE ALWAYS TRIGGER gundb_track, ENABLE ALWAYS TRIGGER gundb_track_truncate"
             ),
-            format!(
-                "CREATE OR REPLACE TRIGGER gundb_guard_tracked BEFORE INSERT ON {stream}
-                     FOR EACH STATEMENT EXECUTE FUNCTION gundb.guard_tracked()"
-            ),
-            format!("ALTER TABLE {stream} ENABLE ALWAYS TRIGGER gundb_guard_tracked"),
         ] {
             spi.run_once(&statement, Mode::Write)?;
         }
@@ -231,6 +240,7 @@ pub fn refuse_if_tracked(stream: &str) -> Result<()> {
 
 /// Drops the triggers that track a table, and the one that protects its stream.
 pub fn drop_track_triggers(table: Oid, stream_table: Option<Oid>) -> Result<()> {
+    super::scope_children::drop_scope_triggers(table)?;
     let (has_series, label) = (super::has_series_trigger(table)?, table_label(table)?);
     let stream = stream_table.map(table_label).transpose()?;
     spi::connect(|spi| {

@@ -73,7 +73,7 @@ pub fn define_for_table(kind: &str, key: &str, data: &impl Serialize) -> Result<
     define(kind, key, "$3::jsonb", &[arg::text(&data)])
 }
 
-fn read<T>(statement: &str, args: &[spi::Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
+pub(super) fn read<T>(statement: &str, args: &[spi::Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
     spi::with_latest_snapshot(|| {
         if system_table()?.is_none() {
             return Ok(Vec::new());

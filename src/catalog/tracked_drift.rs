@@ -28,7 +28,7 @@ pub struct DeclaredHistory {
 /// Returns the histories of all sites, also those whose events this site does not take.
 pub fn declared_histories() -> Result<Vec<DeclaredHistory>> {
     let statement = "SELECT d.key, bool_or(d.site IN (SELECT site FROM gundb.own_run)) FROM gundb.definition d
-                      WHERE d.type = $1 GROUP BY 1 ORDER BY 1";
+                      WHERE d.type = $1 AND NOT d.data ? 'scope' GROUP BY 1 ORDER BY 1";
     definitions(statement, &[arg::text(TABLE_TRACKED)], |row| {
         Some(DeclaredHistory { stream: row.text(1)?, was_own: row.bool(2)? })
     })
@@ -74,16 +74,24 @@ pub fn seen_when_dropped(stream: &str, property: &str) -> Result<Option<Clock>> 
 
 /// Returns whether a site has given a column a value in an event that `held` covers and `seen` does not. Looks at the
 /// last thousand events of each lane.
-pub fn has_written(stream_table: Oid, site: &SiteId, property: &str, held: &Clock, seen: &Clock) -> Result<bool> {
+pub fn has_written(
+    stream_table: Oid,
+    prefix: &str,
+    site: &SiteId,
+    property: &str,
+    held: &Clock,
+    seen: &Clock,
+) -> Result<bool> {
     let statement = format!(
         "SELECT true FROM gundb.clock_entries($1) h LEFT JOIN gundb.clock_entries($2) s USING (site, stream, lane),
                 LATERAL (SELECT e.type, e.data FROM ONLY {} e
-                          WHERE e.site = h.site AND e.lane = h.lane AND e.seq > coalesce(s.seq, 0)
+                          WHERE e.site = h.site AND e.lane = h.lane AND e.seq > coalesce(s.seq, 0) AND starts_with(e.key, $5)
                           ORDER BY e.seq DESC LIMIT 1000) e
           WHERE h.site = $3 AND e.type <> '{CARRIED}' AND (e.data->>$4 IS NOT NULL OR e.data->'{ADD}' ? $4) LIMIT 1",
         table_label(stream_table)?
     );
-    let args = [clock_arg(held)?, clock_arg(seen)?, arg::uuid(site.0.as_bytes()), arg::text(property)];
+    let args =
+        [clock_arg(held)?, clock_arg(seen)?, arg::uuid(site.0.as_bytes()), arg::text(property), arg::text(prefix)];
     Ok(!crate::pg::spi::as_table_owner(stream_table, || select(&statement, &args, |row| row.bool(1)))?.is_empty())
 }
 

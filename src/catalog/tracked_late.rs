@@ -1,10 +1,12 @@
 //! Late rows: rows of tracked tables that do not show all of their events yet (`gundb.table_late`).
 
+use crate::catalog::PartId;
 use crate::catalog::argument::{dots, hlcs, int8s, texts};
 use crate::catalog::own_table;
 use crate::error::Result;
 use crate::pg::attempt::AttemptError;
 use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner};
+use gundb_core::StreamId;
 use gundb_core::retry::RETRY_PAUSE_MAX;
 use gundb_core::{Clock, Dot, Hlc};
 use pgrx::pg_sys::{self, Datum, Oid};
@@ -62,10 +64,10 @@ pub fn insert_late_rows(table: Oid, rows: &[(String, Lateness, AttemptError)]) -
 }
 
 /// Removes the entries of these keys, and returns the earliest of each. A row with several may lack any event.
-pub fn take_late_rows<'a>(table: Oid, keys: impl Iterator<Item = &'a str>) -> Result<BTreeMap<String, Lateness>> {
+pub fn take_late_rows<'a>(part: PartId, keys: impl Iterator<Item = &'a str>) -> Result<BTreeMap<String, Lateness>> {
     let lacks = if keeps_lacks()? { "CASE count(*) OVER (PARTITION BY key) WHEN 1 THEN lacks END" } else { "NULL" };
     let statement = &format!(
-        "WITH l AS (DELETE FROM gundb.table_late WHERE relation = $1 AND key = ANY ($2) RETURNING *)
+        "WITH l AS (DELETE FROM gundb.table_late WHERE relation = $1 AND key = ANY ($2) AND coalesce(gundb.stream_of(dot) = $3, true) RETURNING *)
          SELECT DISTINCT ON (key) key, hlc, dot, since, tries, {lacks} FROM l ORDER BY key, hlc"
     );
     let entry = |row: Row| {
@@ -74,38 +76,55 @@ pub fn take_late_rows<'a>(table: Oid, keys: impl Iterator<Item = &'a str>) -> Re
             Lateness { hlc: row.hlc(2)?, dot: row.dot(3)?, since: row.int8(4), tries: row.int4(5)? as u64, lacks };
         Some((row.text(1)?, late))
     };
-    Ok(run(statement, &[arg::oid(table), texts(keys.map(Some))], entry)?.into_iter().collect())
+    Ok(run(statement, &[arg::oid(part.table), texts(keys.map(Some)), part.scope_arg()], entry)?.into_iter().collect())
 }
 
 /// Returns those of these keys that are late, each with the stamp of the first event that its row lacks.
-pub fn late_stamps<'a>(table: Oid, keys: impl Iterator<Item = &'a str>) -> Result<BTreeMap<String, Hlc>> {
+pub fn late_stamps<'a>(part: PartId, keys: impl Iterator<Item = &'a str>) -> Result<BTreeMap<String, Hlc>> {
     let statement = "SELECT DISTINCT ON (key) key, hlc FROM gundb.table_late
-                      WHERE relation = $1 AND key = ANY ($2) ORDER BY key, hlc";
-    let stamps = run(statement, &[arg::oid(table), texts(keys.map(Some))], |row| row.text(1).zip(row.hlc(2)))?;
+                      WHERE relation = $1 AND key = ANY ($2) AND coalesce(gundb.stream_of(dot) = $3, true) ORDER BY key, hlc";
+    let stamps = run(statement, &[arg::oid(part.table), texts(keys.map(Some)), part.scope_arg()], |row| {
+        row.text(1).zip(row.hlc(2))
+    })?;
     Ok(stamps.into_iter().collect())
 }
 
 /// Returns the keys of a table that are late by the active snapshot.
-pub fn late_row_keys(table: Oid) -> Result<Vec<String>> {
-    let statement = "SELECT DISTINCT key FROM gundb.table_late WHERE relation = $1";
-    run_in(Mode::Read, statement, &[arg::oid(table)], |row| row.text(1))
+pub fn late_row_keys(part: PartId) -> Result<Vec<String>> {
+    let statement =
+        "SELECT DISTINCT key FROM gundb.table_late WHERE relation = $1 AND coalesce(gundb.stream_of(dot) = $2, true)";
+    run_in(Mode::Read, statement, &[arg::oid(part.table), part.scope_arg()], |row| row.text(1))
+}
+
+/// Returns the streams in which a table has late rows.
+pub fn late_streams(table: Oid) -> Result<Vec<StreamId>> {
+    let statement = "SELECT DISTINCT gundb.stream_of(dot) FROM gundb.table_late WHERE relation = $1";
+    run(statement, &[arg::oid(table)], |row| Some(StreamId(uuid::Uuid::from_bytes(row.uuid(1)?))))
+}
+
+/// Removes the entries of a stream that is dropped.
+pub fn delete_late_rows_in(stream: StreamId) -> Result<()> {
+    let statement = "DELETE FROM gundb.table_late WHERE gundb.stream_of(dot) = $1";
+    run(statement, &[arg::uuid(stream.0.as_bytes())], |_| Some(())).map(drop)
 }
 
 /// Returns some keys whose next attempt is due. Rows that wait for unique values come along, since they may wait for
 /// each other. While a table `is_apart`, the rows that wait for that to end are not due.
-pub fn due_row_keys(table: Oid, is_apart: bool) -> Result<Vec<String>> {
+pub fn due_row_keys(part: PartId, is_apart: bool) -> Result<Vec<String>> {
     let statement = "
         WITH due AS (
             SELECT key FROM gundb.table_late
-             WHERE relation = $1
+             WHERE relation = $1 AND coalesce(gundb.stream_of(dot) = $4, true)
                AND CASE sqlstate WHEN 'GD017' THEN NOT $2
                                  WHEN '55P03' THEN tried <= clock_timestamp() - least(tries, 20) * interval '0.1 s'
                                  ELSE tried <= clock_timestamp() - least(tries, $3) * interval '1 s' END
              ORDER BY tried LIMIT 20000)
         SELECT key FROM due
          UNION
-        SELECT key FROM gundb.table_late WHERE relation = $1 AND sqlstate = '23505' AND EXISTS (SELECT FROM due)";
-    let args = [arg::oid(table), arg::bool(is_apart), arg::int8(RETRY_PAUSE_MAX.as_secs() as i64)];
+        SELECT key FROM gundb.table_late
+         WHERE relation = $1 AND coalesce(gundb.stream_of(dot) = $4, true) AND sqlstate = '23505' AND EXISTS (SELECT FROM due)";
+    let args =
+        [arg::oid(part.table), arg::bool(is_apart), arg::int8(RETRY_PAUSE_MAX.as_secs() as i64), part.scope_arg()];
     run(statement, &args, |row| row.text(1))
 }
 

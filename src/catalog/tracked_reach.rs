@@ -9,22 +9,40 @@ use gundb_core::Dot;
 use gundb_core::sync::filter::Filter;
 use pgrx::pg_sys::Oid;
 
-/// Returns true if this site has links, and one end of each is known to leave a stream out.
-pub fn is_sent_to_nobody(stream: &str) -> Result<bool> {
+/// The filters of both ends of a link, as far as they are known here.
+pub struct LinkFilters {
+    pub peer: String,
+    outward: Vec<Filter>,
+    inward: Vec<Filter>,
+}
+
+impl LinkFilters {
+    pub fn sends(&self, stream: &str) -> bool {
+        self.outward.iter().all(|filter| filter.matches(stream))
+    }
+
+    pub fn brings(&self, stream: &str) -> bool {
+        self.inward.iter().all(|filter| filter.matches(stream))
+    }
+}
+
+pub fn link_filters() -> Result<Vec<LinkFilters>> {
     let statement = "
-        SELECT p.push, s.their_pull FROM gundb.peer p LEFT JOIN gundb.peer_state s ON s.name = p.name AND s.role = ''
+        SELECT p.name, p.push, s.their_pull, p.pull, s.their_push
+          FROM gundb.peer p LEFT JOIN gundb.peer_state s ON s.name = p.name AND s.role = ''
          UNION
-        SELECT coalesce(g.pull, t.pull), s.their_pull
+        SELECT c.name, coalesce(g.pull, t.pull), s.their_pull, coalesce(g.push, t.push), s.their_push
           FROM gundb.contact c LEFT JOIN gundb.peer_state s USING (name, role)
           LEFT JOIN gundb.peer_grant g ON g.role::text = c.role
           LEFT JOIN gundb.trust_note n ON n.name = 'site/' || c.name AND n.note->'terms' <> 'null'
-          LEFT JOIN jsonb_to_record(n.note->'terms') AS t (pull text[]) ON true
-         WHERE c.role <> ''";
-    let leaves_out = |patterns: Vec<String>| Filter::parse(&patterns).is_ok_and(|filter| !filter.matches(stream));
-    let is_closed = |link: Row| [1, 2].into_iter().filter_map(|end| link.text_array(end)).any(leaves_out);
-    read_unlogged(|| {
-        ask(|spi| spi.run(statement, &[], Mode::Read, 0).map(|links| !links.is_empty() && links.iter().all(is_closed)))
-    })
+          LEFT JOIN jsonb_to_record(n.note->'terms') AS t (pull text[], push text[]) ON true
+         WHERE c.role <> '' ORDER BY 1";
+    let link = |row: Row| {
+        let filters =
+            |ends: [usize; 2]| ends.iter().filter_map(|end| Filter::parse(&row.text_array(*end)?).ok()).collect();
+        Some(LinkFilters { peer: row.text(1)?, outward: filters([2, 3]), inward: filters([4, 5]) })
+    };
+    read_unlogged(|| ask(|spi| Ok(spi.run(statement, &[], Mode::Read, 0)?.iter().filter_map(link).collect())))
 }
 
 /// Returns the number of changes that follow a dot in its lane, less the number of reverts there.

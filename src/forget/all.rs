@@ -56,21 +56,22 @@ sql_function! {
         items.sort_by_key(|item| item.events == 0);
         let (first, mut givers, mut events) = (new_id()?, BTreeMap::<StreamId, Giver>::new(), 0);
         let orders = items.iter().filter_map(|item| match &item.action {
-            Action::Forget(target) => Some((item.stream.as_ref()?, target)),
+            Action::Forget(target) => Some((item.stream.as_ref()?, target, &item.key)),
             _ => None,
         });
         // The paths to keep that no order of a stream has found.
         let mut unused = BTreeMap::<&str, Vec<String>>::new();
-        for (number, (stream, target)) in orders.enumerate() {
+        for (number, (stream, target, key)) in orders.enumerate() {
             let giver = match givers.entry(stream.stream) {
                 Entry::Occupied(entry) => entry.into_mut(),
                 Entry::Vacant(entry) => entry.insert(Giver::open(stream.clone(), first)?),
             };
-            let (id, paths) = (if number == 0 { first } else { new_id()? }, keep.get(&stream.name));
+            let own = tracking::part::own_stream(&stream.name, key)?;
+            let (id, paths) = (if number == 0 { first } else { new_id()? }, keep.get(own));
             let forgotten = giver.give(target, paths.map_or(&[], Vec::as_slice), id)?;
             events += forgotten.events;
             forgotten.dropped_key_warnings().try_for_each(|(message, hint)| warning_with_hint(message, hint))?;
-            let paths = unused.entry(&stream.name).or_insert_with(|| forgotten.unused.clone());
+            let paths = unused.entry(own).or_insert_with(|| forgotten.unused.clone());
             paths.retain(|path| forgotten.unused.contains(path));
         }
         for (stream, path) in unused.iter().flat_map(|(stream, paths)| paths.iter().map(move |path| (stream, path))) {

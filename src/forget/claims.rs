@@ -51,6 +51,7 @@ pub struct Claims<'a> {
 
 /// Rows in a history that last referred to the parents, and have had one key.
 pub struct FormerChild {
+    pub part: Tracked,
     /// The rows, each with the index of its parent.
     pub lives: Vec<(Life, usize)>,
     /// True if one of them is the key's last row, and no other row has the key now.
@@ -75,8 +76,8 @@ impl<'a> Claims<'a> {
         parents: &[Parent],
     ) -> Result<Claims<'a>> {
         let mut claims = Claims { log, foreign_key, claims: BTreeMap::new(), present: BTreeMap::new() };
-        if let Some(table) = table {
-            claims.read_history(table, parents)?;
+        for part in table.map(Tracked::parts).transpose()?.unwrap_or_default() {
+            claims.read_history(&part, parents)?;
         }
         for (index, parent) in parents.iter().enumerate() {
             let Some(texts) = claims.texts(&parent.values) else { continue };
@@ -102,9 +103,15 @@ impl<'a> Claims<'a> {
     /// Searches the history of the referring table. It takes one query, and a lookup in the index for each key that has
     /// ever referred to the parents.
     pub fn referrers(&self, child: &Tracked) -> Result<Referrers> {
+        let mut found = Referrers::default();
+        child.all_parts()?.iter().try_for_each(|part| self.add_referrers(part, &mut found))?;
+        Ok(found)
+    }
+
+    fn add_referrers(&self, child: &Tracked, found: &mut Referrers) -> Result<()> {
         let properties = self.foreign_key.pairs.iter().map(|pair| property_at(child, pair.child_place));
-        let Some(properties) = properties.collect::<Option<Vec<_>>>() else { return Ok(Referrers::default()) };
-        let (mut reader, mut found) = (Lives::new(self.log, StreamId::of_name(&child.stream)), Referrers::default());
+        let Some(properties) = properties.collect::<Option<Vec<_>>>() else { return Ok(()) };
+        let mut reader = Lives::new(self.log, StreamId::of_name(child.stream_name()));
         for key in self.keys_with(child, properties.iter().copied().enumerate())? {
             if let Some(partition) = self.foreign_key.partition
                 && !placement::is_within(child, &key, partition)?
@@ -124,14 +131,18 @@ impl<'a> Claims<'a> {
                 is_taken |= parent.is_none() && life.is_alive;
                 lives.extend(parent.map(|parent| (life, parent)));
             }
-            found.children.extend((!lives.is_empty()).then_some(FormerChild { lives, owns_key: is_last && !is_taken }));
+            found.children.extend((!lives.is_empty()).then(|| FormerChild {
+                part: child.clone(),
+                lives,
+                owns_key: is_last && !is_taken,
+            }));
         }
-        Ok(found)
+        Ok(())
     }
 
     /// Adds the claims of the parents' events, and those of other rows to the same values.
     fn read_history(&mut self, table: &Tracked, parents: &[Parent]) -> Result<()> {
-        let stream = StreamId::of_name(&table.stream);
+        let stream = StreamId::of_name(table.stream_name());
         let is_key = |place| table.key.iter().any(|number| table.columns[*number].place == place);
         let places = self.foreign_key.pairs.iter().map(|pair| pair.parent_place).enumerate();
         let others = places.filter(|(_, place)| !is_key(*place));
@@ -234,7 +245,8 @@ impl<'a> Claims<'a> {
         match properties.map(|(number, property)| (property, texts(number))).max_by_key(|(_, texts)| texts.len()) {
             Some((property, texts)) if !texts.is_empty() => {
                 let is_first = first_text(table, property).is_some_and(|first| texts.contains(first.as_str()));
-                catalog::keys_with(table.stream_table()?, property, &texts, is_first)
+                let keys = catalog::keys_with(table.stream_table()?, property, &texts, is_first)?;
+                Ok(keys.into_iter().filter(|key| table.without_prefix(key).is_some()).collect())
             }
             _ => Ok(Vec::new()),
         }

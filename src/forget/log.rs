@@ -294,11 +294,23 @@ impl LogMut for Database {
                 catalog::delete_contested(order.stream, key)?;
             }
         }
-        let Some(tracked) = tracking::table::of_stream(name)? else { return Ok(()) };
-        let whole = changes.iter().filter(|(before, after)| before.key.is_some() && after.key.is_none());
-        tracking::forget::note_references(tracked, name, &whole.map(|(before, _)| before).collect::<Vec<_>>())?;
-        let keys = changes.iter().flat_map(|(before, after)| [&before.key, &after.key]).flatten().cloned().collect();
-        tracking::merge::refresh(tracked, keys, self.event(order)?.as_ref())
+        let keys = changes.iter().flat_map(|(before, after)| [&before.key, &after.key]).flatten().cloned();
+        for (own, keys) in tracking::part::by_own_stream(name, keys)? {
+            let Some(tracked) = tracking::table::of_stream(&own)? else { continue };
+            let is_own = |event: &Event| event.key.as_ref().is_some_and(|key| keys.contains(key));
+            let whole = Vec::from_iter(
+                changes.iter().filter(|(it, after)| is_own(it) && after.key.is_none()).map(|(it, _)| it),
+            );
+            tracking::forget::note_references(tracked, &own, &whole)?;
+            if own != *name {
+                catalog::delete_differing_keys(
+                    StreamId::of_name(&own),
+                    whole.iter().filter_map(|it| it.key.as_deref()),
+                )?;
+            }
+            tracking::merge::refresh(name, keys, self.event(order)?.as_ref())?;
+        }
+        Ok(())
     }
 
     fn put_record(&mut self, record: &Record) -> Result<()> {

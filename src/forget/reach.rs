@@ -3,6 +3,7 @@
 //! Must hold: nothing is changed or locked here, and tables are read as the caller.
 
 use crate::catalog::{self, ForeignKey, StreamTable, Values};
+use crate::error::Failure;
 use crate::error::{Error, Result, state};
 use crate::forget::claims::{Claims, FormerChild, Parent, Referrers};
 use crate::forget::lives::{Lives, events_of_key};
@@ -78,10 +79,17 @@ impl Reach {
         let (log, _settings) = (Database::for_reading()?, Settings::pin());
         let (mut reach, mut roots) = (Reach::default(), Vec::new());
         let is_chosen = names.is_some();
-        let streams = streams(names)?;
+        let (streams, scoped) = (streams(names)?, catalog::defined_keys(catalog::TABLE_SCOPED)?);
         for stream in &streams {
             tracking::refusal::refuse_stranger(stream.table)?;
-            if is_chosen || has_had(&log, stream, key)? {
+            let divided = if scoped.contains(&stream.name) { table_of_stream(&stream.name)? } else { None };
+            if let Some(tracked) = divided.filter(|it| it.is_divided()) {
+                let has_key = !places_of(&log, &tracked, &tracked.with_prefix(key.to_owned()))?.is_empty();
+                if is_chosen && !has_key {
+                    return Err(in_no_scope(&tracked, key));
+                }
+                roots.extend(has_key.then_some((Some(tracked), stream)));
+            } else if is_chosen || has_had(&log, stream, key)? {
                 roots.push((table_of_stream(&stream.name)?, stream));
             }
         }
@@ -100,14 +108,14 @@ impl Reach {
         for (tracked, stream) in &roots {
             match tracked {
                 Some(tracked) => reach.walk(&log, tracked, key)?,
-                None => drop(reach.add_key(&log, stream, stream.table, key, None)?),
+                None => reach.add_key(&log, stream, key)?,
             }
         }
         // Other streams may have the person under a former key too. In a tracked table it is another row's.
         for former in core::mem::take(&mut reach.former_keys) {
             for stream in &streams {
                 if catalog::tracked_at(&stream.name)?.is_none() && has_had(&log, stream, &former)? {
-                    reach.add_key(&log, stream, stream.table, &former, None)?;
+                    reach.add_key(&log, stream, &former)?;
                 }
             }
         }
@@ -120,6 +128,7 @@ impl Reach {
     /// Adds a row of a table that is tracked, or was, and all that refers to it.
     fn walk(&mut self, log: &Database, root: &Tracked, key: &str) -> Result<()> {
         let (label, columns) = (catalog::rows_label(root.table)?, catalog::naming_columns(root.table)?);
+        let key = &root.with_prefix(key.to_owned());
         let of_key = values_of_key(root, key)?;
         let row = self.add_row(log, root, key, catalog::values_of_row(&label, &columns, &of_key)?, None)?;
         if !catalog::is_tracked(root.table)? {
@@ -201,21 +210,24 @@ impl Reach {
         row: Option<Values>,
         foreign_key: Option<&str>,
     ) -> Result<Option<Parent>> {
-        let stream = stream_table(&tracked.stream)?;
-        if !self.add_key(log, &stream, tracked.table, key, foreign_key)? {
+        if !self.found.insert((tracked.table.to_u32(), key.to_owned())) {
             return Ok(None);
         }
-        let mut events = events_of_key(log, stream.stream, key)?;
-        for former in forget::former_keys(log, stream.stream, key)? {
-            events.append(&mut match &former.target {
-                Target::Key(key) => {
-                    self.former_keys.extend(foreign_key.is_none().then(|| key.clone()));
-                    events_of_key(log, stream.stream, key)?
-                }
-                Target::Ids(ids) => log.events_of_ids(stream.stream, ids)?,
-            });
-            let (stream, table, action) = (Some(stream.clone()), tracked.table, Action::FormerKey);
-            self.push(Item { stream, table, key: former.key, events: former.events, action, foreign_key: None })?;
+        let mut events = Vec::new();
+        for (stream, key) in places_of(log, tracked, key)? {
+            self.add_order(log, &stream, tracked.table, &key, foreign_key)?;
+            events.append(&mut events_of_key(log, stream.stream, &key)?);
+            for former in forget::former_keys(log, stream.stream, &key)? {
+                events.append(&mut match &former.target {
+                    Target::Key(key) => {
+                        self.former_keys.extend(foreign_key.is_none().then(|| tracked.shown(key).to_owned()));
+                        events_of_key(log, stream.stream, key)?
+                    }
+                    Target::Ids(ids) => log.events_of_ids(stream.stream, ids)?,
+                });
+                let (stream, table, action) = (Some(stream.clone()), tracked.table, Action::FormerKey);
+                self.push(Item { stream, table, key: former.key, events: former.events, action, foreign_key: None })?;
+            }
         }
         let (is_present, values) = (row.is_some(), row.map_or_else(|| values_of_key(tracked, key), Ok)?);
         Ok(Some(Parent { values, is_present, key: Some(key.to_owned()), events: keys_and_ids(events.iter()) }))
@@ -226,16 +238,19 @@ impl Reach {
         &mut self,
         log: &Database,
         tracked: &Tracked,
-        FormerChild { lives, owns_key }: FormerChild,
+        FormerChild { part, lives, owns_key }: FormerChild,
         foreign_key: Option<&str>,
     ) -> Result<Vec<Parent>> {
-        let (stream, table, mut added) = (stream_table(&tracked.stream)?, tracked.table, Vec::new());
+        let (stream, table, mut added) = (stream_table(part.stream_name())?, tracked.table, Vec::new());
         tracking::refusal::refuse_stranger(stream.table)?;
         let mut reader = Lives::new(log, stream.stream);
         for (life, _) in lives {
             let key = life.key.clone();
-            if owns_key || self.found.contains(&(table.to_u32(), key.clone())) {
-                return self.add_row(log, tracked, &key, None, foreign_key).map(Vec::from_iter);
+            let whole_key = tracked.with_prefix(part.shown(&key).to_owned());
+            // The row may have gone to another scope with another parent.
+            let is_only_here = || places_of(log, tracked, &whole_key).map(|places| places.len() == 1);
+            if owns_key && is_only_here()? || self.found.contains(&(table.to_u32(), whole_key.clone())) {
+                return self.add_row(log, tracked, &whole_key, None, foreign_key).map(Vec::from_iter);
             }
             let events = keys_and_ids(reader.with_former(life)?.iter().flat_map(|life| life.events()));
             let ids: BTreeSet<_> =
@@ -250,18 +265,20 @@ impl Reach {
         Ok(added)
     }
 
-    /// Adds a key of a stream. Returns false if it was found before.
-    fn add_key(
+    /// Adds a key of a stream, unless it was found before.
+    fn add_key(&mut self, log: &Database, stream: &StreamTable, key: &str) -> Result<()> {
+        let is_new = self.found.insert((stream.table.to_u32(), key.to_owned()));
+        if is_new { self.add_order(log, stream, stream.table, key, None) } else { Ok(()) }
+    }
+
+    fn add_order(
         &mut self,
         log: &Database,
         stream: &StreamTable,
         table: Oid,
         key: &str,
         foreign_key: Option<&str>,
-    ) -> Result<bool> {
-        if !self.found.insert((table.to_u32(), key.to_owned())) {
-            return Ok(false);
-        }
+    ) -> Result<()> {
         tracking::refusal::refuse_stranger(stream.table)?;
         if let Some(later) = forget::later_key(log, stream.stream, key)? {
             return Err(ForgetError::KeyChanged(later).into());
@@ -270,8 +287,7 @@ impl Reach {
             log.events_of_key(stream.stream, key, EVENTS_MAX + 1)?.iter().map(|one| one.id).collect();
         let action = Action::Forget(Target::of(Some(key), Vec::new())?);
         let (stream, key, foreign_key) = (Some(stream.clone()), key.to_owned(), foreign_key.map(str::to_owned));
-        self.push(Item { stream, table, key, events: ids.len() as u64, action, foreign_key })?;
-        Ok(true)
+        self.push(Item { stream, table, key, events: ids.len() as u64, action, foreign_key })
     }
 
     fn push(&mut self, item: Item) -> Result<()> {
@@ -290,8 +306,35 @@ pub fn stream_table(name: &str) -> Result<StreamTable> {
 }
 
 /// Returns the table that a stream tracks here, or has tracked.
-fn table_of_stream(stream: &str) -> Result<Option<Rc<Tracked>>> {
+pub fn table_of_stream(stream: &str) -> Result<Option<Rc<Tracked>>> {
     untracked::table_of_stream(stream)?.map_or_else(|| tracked_by(stream), untracked::describe)
+}
+
+/// Returns the streams that need an order for a row, each with the key that it has there. Of a table with scopes, these
+/// are only those that know the key, since an order tells it.
+pub fn places_of(log: &Database, tracked: &Tracked, key: &str) -> Result<Vec<(StreamTable, String)>> {
+    if !tracked.is_divided() {
+        return Ok(vec![(stream_table(&tracked.stream)?, key.to_owned())]);
+    }
+    let (mut with_events, mut others) = (Vec::new(), Vec::new());
+    for part in tracked.all_parts()? {
+        let Some(stream) = log.table(StreamId::of_name(part.stream_name())) else { continue };
+        let key = part.with_prefix(tracked.shown(key).to_owned());
+        if has_had(log, stream, &key)? { &mut with_events } else { &mut others }.push((stream.clone(), key));
+    }
+    // An earlier order may have taken the events, and left the rows that refer to them.
+    let orders = if with_events.is_empty() { log.records()? } else { return Ok(with_events) };
+    others
+        .retain(|(stream, key)| orders.iter().any(|it| it.dot.stream == stream.stream && it.key.as_ref() == Some(key)));
+    Ok(others)
+}
+
+pub fn in_no_scope(tracked: &Tracked, key: &str) -> Failure {
+    let (group, key) = (tracked.scoping().map_or("", |it| &it.group), tracked.with_prefix(key.to_owned()));
+    let [stream, literal] = [&format!("{group}/VALUE"), &key].map(|text| catalog::quote_literal(text));
+    Error::new(state::UNDEFINED_OBJECT, format!("no scope at this site has key \"{key}\""))
+        .hint(format!("For a row that has yet to arrive, name its scope: SELECT gundb.forget({stream}, {literal});"))
+        .into()
 }
 
 fn keys_and_ids<'a>(events: impl Iterator<Item = &'a Event>) -> Vec<(String, Uuid)> {
@@ -313,7 +356,7 @@ fn has_one_source(log: &Database, tables: &[&Tracked], key: &str) -> Result<bool
     for source in tables {
         let mut reach = Reach::default();
         reach.walk(log, source, key)?;
-        if tables.iter().all(|other| reach.found.contains(&(other.table.to_u32(), key.to_owned()))) {
+        if tables.iter().all(|other| reach.found.contains(&(other.table.to_u32(), other.with_prefix(key.to_owned())))) {
             return Ok(true);
         }
     }

@@ -11,7 +11,9 @@ use crate::forget::reach::Reparented;
 use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::spi;
 use crate::tracking::forget::{property_at, readable_key, tracked_by};
+use crate::tracking::part;
 use crate::tracking::pinned::Settings;
+use crate::tracking::table::Part;
 use crate::tracking::table::Tracked;
 use crate::tracking::untracked;
 use gundb_core::StreamId;
@@ -78,11 +80,29 @@ fn waiting_keys<'a>(stream: StreamId, records: impl Iterator<Item = &'a Record>)
 /// Returns the tables with rows that refer to the forgotten rows with these `keys`. The stream's own table is among
 /// them if it is no longer tracked, and has a row with one of the `own_keys`. Also returns the rows that once did.
 pub fn search(stream: &str, keys: &BTreeSet<String>, own_keys: &BTreeSet<String>) -> Result<(Tables, Reparented)> {
+    let (mut tables, mut reparented) = (Tables::new(), Reparented::new());
+    for (own, of_table) in part::by_own_stream(stream, keys | own_keys)? {
+        let (more, moved) = search_table(&own, stream, &(keys & &of_table), &(own_keys & &of_table))?;
+        tables.extend(more);
+        moved.into_iter().for_each(|(table, mut keys)| reparented.entry(table).or_default().append(&mut keys));
+    }
+    Ok((tables, reparented))
+}
+
+/// Like [`search`], for the table with this own stream. The orders are those of the stream `ordered`.
+fn search_table(
+    stream: &str,
+    ordered: &str,
+    keys: &BTreeSet<String>,
+    own_keys: &BTreeSet<String>,
+) -> Result<(Tables, Reparented)> {
     // The caller's log may be open for one stream only, and would show the histories of other tables as empty.
     let log = &Database::for_reading()?;
     let (_settings, mut tables, mut reparented) = (Settings::pin(), Tables::new(), Reparented::new());
     if let Some(tracked) = spi::as_owner(|| tracked_by(stream))? {
-        add_children(log, &tracked, keys, &mut tables, &mut reparented)?;
+        let part = tracked.part_in(ordered).unwrap_or_else(|| tracked.with_part(Part::Own));
+        add_children(log, &part, keys, &mut tables, &mut reparented)?;
+        add_other_scopes(log, &part, keys, &mut tables)?;
     } else if let Some(table) = spi::as_owner(|| untracked::table_of_stream(stream))? {
         let mut of_children = Tables::new();
         add(table, " (no longer tracked)", own_keys, &mut tables, || {
@@ -95,21 +115,40 @@ pub fn search(stream: &str, keys: &BTreeSet<String>, own_keys: &BTreeSet<String>
         })?;
         of_children.into_iter().for_each(|(key, mut more)| tables.entry(key).or_default().append(&mut more));
     }
-    add_detached(stream, own_keys, &mut tables)?;
+    add_detached(stream, stream != ordered, own_keys, &mut tables)?;
     Ok((tables, reparented))
 }
 
+/// Adds a table with scopes for the keys that it has in other parts, as after a move.
+fn add_other_scopes(log: &Database, part: &Tracked, keys: &BTreeSet<String>, tables: &mut Tables) -> Result<()> {
+    let whole = part.with_part(Part::Whole);
+    for other in if whole.is_divided() && !keys.is_empty() { whole.all_parts()? } else { Vec::new() } {
+        for key in keys {
+            let there = other.with_prefix(part.shown(key).to_owned());
+            if !log.events_of_key(StreamId::of_name(other.stream_name()), &there, 1)?.is_empty() {
+                let label = catalog::quoted_table(part.table)?;
+                let label = format!("{label} (in {}; give the order at this site too)", other.stream_name());
+                tables.entry(key.clone()).or_default().insert(label);
+            }
+        }
+    }
+    Ok(())
+}
+
 /// Adds the tables that have rows with these keys, and were partitions of the stream's table.
-fn add_detached(stream: &str, keys: &BTreeSet<String>, tables: &mut Tables) -> Result<()> {
+fn add_detached(stream: &str, is_scope: bool, keys: &BTreeSet<String>, tables: &mut Tables) -> Result<()> {
     let detached = if keys.is_empty() { Vec::new() } else { catalog::detached_tables(Some(stream))? };
     if detached.is_empty() {
         return Ok(());
     }
-    let keys = match spi::as_owner(|| tracked_by(stream))? {
+    let keys: BTreeSet<_> = match spi::as_owner(|| tracked_by(stream))? {
         Some(tracked) => parents(&tracked, keys)?.into_iter().filter_map(|parent| parent.key).collect(),
         None => keys.clone(),
     };
-    detached.iter().try_for_each(|one| add(one.table, " (detached)", &keys, tables, || one.keys_among(&keys)))
+    let prefix = if is_scope { format!("{stream}/") } else { String::new() };
+    let shown = keys.iter().filter_map(|key| key.strip_prefix(&prefix).map(str::to_owned)).collect();
+    let search = |one: &catalog::Detached| Ok(one.keys_among(&shown)?.iter().map(|key| prefix.clone() + key).collect());
+    detached.iter().try_for_each(|one| add(one.table, " (detached)", &keys, tables, || search(one)))
 }
 
 fn add_children(

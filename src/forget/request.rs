@@ -5,6 +5,7 @@ use crate::error::{Error, Result, state};
 use crate::forget::lives::Lives;
 use crate::forget::log::Database;
 use crate::forget::reach::{Reparented, stream_table};
+use crate::forget::reach::{in_no_scope, places_of, table_of_stream};
 use crate::forget::referring;
 use crate::log::run;
 use crate::monitoring::reads_all_of;
@@ -42,7 +43,8 @@ impl Giver {
     /// whole rows.
     pub fn give(&mut self, target: &Target, paths: &[String], id: Uuid) -> Result<Forgotten> {
         let StreamTable { name, stream, .. } = &self.table;
-        let keep = match tracking::forget::keep_columns(name, paths)? {
+        let own = if let Target::Key(key) = target { tracking::part::own_stream(name, key)? } else { name };
+        let keep = match tracking::forget::keep_columns(own, paths)? {
             Some(keep) => keep,
             None => Keep::parse(paths)?.with_old_forms(&catalog::upcasts(name)?)?,
         };
@@ -100,19 +102,24 @@ sql_function! {
     fn gundb_forget(call) {
         let table = stream_table(call.required(call.text(0), "stream")?)?;
         let (target, paths) = (Target::of(call.text(1), ids(call)?)?, call.text_array(2)?.unwrap_or_default());
-        let id = new_id()?;
-        let mut giver = Giver::open(table, id)?;
-        if matches!(target, Target::Ids(_)) && is_history(&giver.table.name)? {
+        if matches!(target, Target::Ids(_)) && is_history(&table.name)? {
+            tracking::refusal::refuse_stranger(table.table)?;
             return Err(ForgetError::WholeRows.into());
         }
-        let forgotten = giver.give(&target, &paths, id)?;
-        for (message, hint) in forgotten.warnings() {
-            warning_with_hint(message, hint)?;
+        let (first, mut events, mut givers) = (new_id()?, 0, Vec::new());
+        for (table, target) in in_scopes(table, target)? {
+            let mut giver = Giver::open(table, first)?;
+            let forgotten = giver.give(&target, &paths, if givers.is_empty() { first } else { new_id()? })?;
+            for (message, hint) in forgotten.warnings() {
+                warning_with_hint(message, hint)?;
+            }
+            forgotten.notices().try_for_each(notice)?;
+            giver.warn_of_refusal()?;
+            events += forgotten.events;
+            givers.push((giver, target));
         }
-        forgotten.notices().try_for_each(notice)?;
-        giver.warn_of_refusal()?;
-        giver.warn_of_references(&target)?;
-        call.row(&[Some(ret::uuid(id.as_bytes())), Some(ret::int8(forgotten.events as i64))])
+        givers.last().map_or(Ok(()), |(giver, target)| giver.warn_of_references(target))?;
+        call.row(&[Some(ret::uuid(first.as_bytes())), Some(ret::int8(events as i64))])
     }
 }
 
@@ -139,11 +146,28 @@ sql_function! {
             let cut = keyring::read(|keys| cut_to_restore(keys.log()?, &table.name, request))?;
             let events = forget::restore_under(log, request, cut.as_ref())?;
             count += events.len();
-            let Some(tracked) = tracking::table::of_stream(&table.name)? else { return Ok(()) };
-            tracking::merge::refresh(tracked, events.iter().filter_map(|event| event.key.clone()).collect(), None)
+            tracking::merge::refresh(&table.name, events.iter().filter_map(|event| event.key.clone()), None)
         })?;
         Ok(ret::int8(count as i64))
     }
+}
+
+/// Returns the orders for a key of a table: one in each scope that has it. Any other stream takes the order itself.
+fn in_scopes(table: StreamTable, target: Target) -> Result<Vec<(StreamTable, Target)>> {
+    let is_scoped = !catalog::table_definitions(&table.name, &[catalog::TABLE_SCOPED])?.is_empty();
+    let tracked = if is_scoped { table_of_stream(&table.name)?.filter(|it| it.is_divided()) } else { None };
+    let (Target::Key(key), Some(tracked)) = (&target, tracked) else {
+        return Ok(vec![(table, target)]);
+    };
+    tracking::refusal::refuse_stranger(table.table)?;
+    tracking::capture::write_all()?;
+    let places = spi::with_latest_snapshot(|| {
+        places_of(&Database::for_reading()?, &tracked, &tracked.with_prefix(key.clone()))
+    })?;
+    if places.is_empty() {
+        return Err(in_no_scope(&tracked, key));
+    }
+    places.into_iter().map(|(stream, key)| Ok((stream, Target::of(Some(&key), Vec::new())?))).collect()
 }
 
 fn is_history(stream: &str) -> Result<bool> {

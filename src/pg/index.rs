@@ -19,6 +19,9 @@ struct Index<'a> {
 
 const BUT_UPDATES: &str = "(key IS NOT NULL), (type <> 'Updated'::text)";
 
+/// The operator family of `text_pattern_ops`.
+const BYTEWISE: Oid = Oid::from_u32(2095);
+
 const SITE: i16 = column::SITE as i16 + 1;
 const LANE: i16 = column::LANE as i16 + 1;
 const SEQ: i16 = column::SEQ as i16 + 1;
@@ -64,6 +67,17 @@ pub fn width(index: Oid) -> usize {
         let width = (*(*index).rd_index).indnkeyatts as usize;
         pg_sys::index_close(index, pg_sys::AccessShareLock as i32);
         width
+    }
+}
+
+/// Returns true if an index has its first column in the order of bytes.
+pub fn is_bytewise(index: Oid) -> bool {
+    // SAFETY: the index is open while it is read.
+    unsafe {
+        let index = pg_sys::index_open(index, pg_sys::AccessShareLock as i32);
+        let family = *(*index).rd_opfamily;
+        pg_sys::index_close(index, pg_sys::AccessShareLock as i32);
+        family == BYTEWISE
     }
 }
 
@@ -148,13 +162,13 @@ unsafe fn has_all_keys(index: &Index) -> bool {
 }
 
 /// Returns whether an index sorts its columns in ascending order, by the collation and default operator class of the
-/// table's columns.
+/// table's columns. Texts may also be in the order of their bytes.
 unsafe fn ascends(relation: pg_sys::Relation, index: &Index) -> bool {
     let ascends = |(at, number): (usize, &i16)| unsafe {
         let Some(column) = usize::try_from(*number).ok().and_then(|number| number.checked_sub(1)) else { return true };
         let column = &*relation::attribute((*relation).rd_att, column);
         let types = pg_sys::lookup_type_cache(column.atttypid, pg_sys::TYPECACHE_BTREE_OPFAMILY as i32);
-        *(*index.relation).rd_opfamily.add(at) == (*types).btree_opf
+        [(*types).btree_opf, BYTEWISE].contains(&*(*index.relation).rd_opfamily.add(at))
             && *(*index.relation).rd_indcollation.add(at) == column.attcollation
             && *(*index.relation).rd_indoption.add(at) & pg_sys::INDOPTION_DESC as i16 == 0
     };

@@ -81,8 +81,6 @@ pub enum EventScan<'a> {
     Lane { index: pg_sys::Oid, site: SiteId, lane: Lane, after: u64 },
     /// Events of a key, by the index over (key, hlc).
     Key { index: pg_sys::Oid, key: &'a str },
-    /// All events with a key, by the same index, key by key.
-    Keys { index: pg_sys::Oid },
     /// Events with a stamp of at least `from` of the keys after this one, or of all, by the same index, key by key.
     KeysAfter { index: pg_sys::Oid, key: Option<&'a str>, from: Hlc },
     /// Events of a key with a stamp of at least `from`, by the same index, in order of stamps.
@@ -148,10 +146,11 @@ unsafe fn walk_dyn(
                 let text = varlena(text.as_bytes());
                 (index, vec![equals_text(text)], Some(text))
             }
-            EventScan::Keys { index } => (index, Vec::new(), None),
             EventScan::KeysAfter { index, key: text, from } => {
                 let text = text.map(|text| varlena(text.as_bytes()));
-                let after = text.map(|text| key(0, Strategy::Greater.number(), pg_sys::F_TEXT_GT, text));
+                let greater =
+                    if super::index::is_bytewise(index) { pg_sys::F_TEXT_PATTERN_GT } else { pg_sys::F_TEXT_GT };
+                let after = text.map(|text| key(0, Strategy::Greater.number(), greater, text));
                 let after =
                     after.map(|after| pg_sys::ScanKeyData { sk_collation: pg_sys::DEFAULT_COLLATION_OID, ..after });
                 let from = (from > Hlc::MIN).then(|| compares(1, Strategy::AtLeast, to_stored(from.to_bits())));

@@ -227,10 +227,10 @@ fn revert(stream: StreamId, reverts: Vec<NewEvent>) -> Result<()> {
     let insert = |spi: &spi::Spi| appending(table.table, || catalog::append_events(spi, &label, &reverts));
     tracking::capture::write_all()?;
     spi::as_table_owner(table.table, || in_replica_mode(pg_sys::Oid::INVALID, || spi::connect(insert)))?;
-    let Some((tracked, first)) = tracking::table::of_stream(&table.name)?.zip(reverts.first()) else { return Ok(()) };
+    let Some(first) = tracking::part::tables_in(&table.name)?.first().and(reverts.first()) else { return Ok(()) };
     catalog::note_reverts(&table.name)?;
     let cause = read(|keys| keys.events_of_id(stream, first.id))?.pop();
-    tracking::merge::refresh(tracked, reverts.into_iter().filter_map(|revert| revert.key).collect(), cause.as_ref())
+    tracking::merge::refresh(&table.name, reverts.into_iter().filter_map(|revert| revert.key), cause.as_ref())
 }
 
 /// Draws the site's key with its first definition or peer.

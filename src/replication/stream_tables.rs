@@ -44,7 +44,12 @@ pub fn create_missing_tables() -> Result<CreatedTables> {
     for declared in catalog::declared_without_table()? {
         // gundb never declares an invalid name. A stream with imported events gets its table in any case.
         let has_come = waited_for.contains(&StreamId::of_name(&declared.name));
-        if declared.name.parse::<StreamName>().is_err() || !has_come && !link_configuration::is_taken(&declared.name)? {
+        // The declaration of a table's scopes may itself wait for the first of them.
+        let is_scope = declared.is_scope
+            || catalog::group_of(&declared.name).is_some() && catalog::tracked_at(&declared.name)?.is_some();
+        if declared.name.parse::<StreamName>().is_err()
+            || !has_come && (is_scope || !link_configuration::is_taken(&declared.name)?)
+        {
             continue;
         }
         if !declared.is_due || tried == AT_ONCE {
@@ -52,7 +57,7 @@ pub fn create_missing_tables() -> Result<CreatedTables> {
             continue;
         }
         tried += 1;
-        let made = spi::as_owner(|| create_table(&declared.name))?;
+        let made = spi::as_owner(|| create_table(&declared.name, declared.is_scope))?;
         adopted.made |= made;
         adopted.lacking |= !made;
     }
@@ -60,8 +65,8 @@ pub fn create_missing_tables() -> Result<CreatedTables> {
 }
 
 /// Creates the table of a stream, under another name if its own is taken. Returns whether the stream has a table.
-fn create_table(name: &str) -> Result<bool> {
-    let is_history = name == SCHEMA_STREAM || catalog::tracked_at(name)?.is_some();
+fn create_table(name: &str, is_scope: bool) -> Result<bool> {
+    let is_history = is_scope || name == SCHEMA_STREAM || catalog::tracked_at(name)?.is_some();
     let kind = if is_history { StreamKind::History } else { StreamKind::Events };
     let schema = if is_history { catalog::SCHEMA.to_owned() } else { settings::stream_schema() };
     if schema == "gundb" || schema.starts_with("pg_") {
@@ -81,8 +86,12 @@ fn create_table(name: &str) -> Result<bool> {
             if catalog::stream_table(name)?.is_some() {
                 return Ok(());
             }
-            catalog::create_stream_table(name, &place, kind)?;
-            if is_history { Ok(()) } else { catalog::give_to_stream_owner(&place) }
+            let history = catalog::create_stream_table(name, &place, kind)?;
+            if is_history {
+                crate::tracking::scopes::streams::adopt_arrived(history, name)
+            } else {
+                catalog::give_to_stream_owner(&place)
+            }
         })?;
         match made {
             Ok(()) => {

@@ -63,6 +63,7 @@ sql_function! {
         let after_ms = call.arg(1).map(catalog::keep_ms).transpose()?;
         let Some(tracked) = table::find(table)? else { return Err(table::not_tracked(table)?.into()) };
         lock(&tracked.stream)?;
+        tracked.history()?;
         if after_ms.is_some_and(|ms| !KEEP_MS.contains(&ms)) {
             return Err(Error::new(state::INVALID_PARAMETER, "after must be between one second and a hundred years").into());
         }

@@ -19,6 +19,9 @@ sql_function! {
     fn gundb_self_check(call) {
         let (rows, named) = (call.rows(), call.arg(0).map(|table| Oid::from(table.value() as u32)));
         let mut relations = Vec::from_iter(named.map(own).transpose()?);
+        if let Some(tracked) = named.map(tracking::table::find).transpose()?.flatten().filter(|it| it.is_divided()) {
+            relations.extend(tracked.parts()?.iter().map(|part| part.stream_table()).collect::<Result<Vec<_>>>()?);
+        }
         for Listed { relation, .. } in if named.is_none() { results::all()? } else { Vec::new() } {
             relations.extend(spi::with_latest_snapshot(|| catalog::may_own(relation))?.then_some(relation));
         }
@@ -104,7 +107,7 @@ fn catch_up(relation: Oid) -> Result<()> {
             let hint = "Call this function by a SELECT of its own, not from a trigger or a statement that appends.";
             Err(Error::new(state::OBJECT_IN_USE, message).hint(hint).into())
         }
-        Relation::View(_) => Ok(()),
+        Relation::View(_) | Relation::Scope(_) => Ok(()),
     };
     with_relation(relation, refuse).map(drop)
 }

@@ -1,7 +1,8 @@
-//! A tracked table or a view, open for checking.
+//! A tracked table, a view or a scope, open for checking.
 
 use crate::error::Result;
 use crate::pg::spi;
+use crate::state::stream;
 use crate::tracking::table::{self, Tracked};
 use crate::view::difference::{Difference, Key, Scope};
 use crate::view::table::ViewTable;
@@ -15,6 +16,8 @@ use std::rc::Rc;
 pub enum Relation {
     Table(Rc<Tracked>),
     View(Box<ViewTable>),
+    /// The parts in a scope, of which there is at least one. Its rows are compared with those of their tables.
+    Scope(Vec<Tracked>),
 }
 
 /// The position of a walk through either kind of relation.
@@ -57,12 +60,17 @@ impl Relation {
         if let Some(tracked) = table::find(oid)? {
             return Ok(Some(Relation::Table(tracked)));
         }
+        if let Some(name) = stream::name_of_table(oid)? {
+            let parts = tracking::part::all_in(&name)?;
+            return Ok(parts.first().is_some_and(|part| part.scoping().is_some()).then_some(Relation::Scope(parts)));
+        }
         catalog::view_in_snapshot(oid)?.map(|record| Ok(Relation::View(Box::new(ViewTable::read(record)?)))).transpose()
     }
 
     pub fn stream_table(&self) -> Result<Oid> {
         match self {
             Relation::Table(tracked) => tracked.stream_table(),
+            Relation::Scope(parts) => parts[0].stream_table(),
             Relation::View(view) => catalog::table_of(&view.record.stream),
         }
     }
@@ -70,7 +78,7 @@ impl Relation {
     /// Returns the number of a view's states; 0 for a tracked table.
     pub fn number(&self) -> i32 {
         match self {
-            Relation::Table(_) => 0,
+            Relation::Table(_) | Relation::Scope(_) => 0,
             Relation::View(view) => view.number,
         }
     }
@@ -78,7 +86,7 @@ impl Relation {
     /// Returns true if the keys of the rows are those of their events.
     pub fn has_event_key(&self) -> bool {
         match self {
-            Relation::Table(_) => true,
+            Relation::Table(_) | Relation::Scope(_) => true,
             Relation::View(view) => view::fold::has_event_key(view),
         }
     }
@@ -86,6 +94,7 @@ impl Relation {
     pub fn subject(&self) -> Subject {
         match self {
             Relation::Table(tracked) => tracking::check::subject(tracked),
+            Relation::Scope(parts) => tracking::check::subject_of_scope(parts[0].stream_name(), parts),
             Relation::View(view) => view::check::subject(view),
         }
     }
@@ -94,6 +103,10 @@ impl Relation {
     pub fn step(&self, cursor: &mut Cursor, scope: Scope, found: &mut Vec<Difference>) -> Result<bool> {
         match self {
             Relation::Table(tracked) => tracking::check::step(tracked, &mut cursor.table, scope, found),
+            Relation::Scope(parts) => match scope {
+                Scope::All(tally) => tracking::check::digest_step(parts, &mut cursor.table, tally),
+                Scope::Keys(_) => Ok(false),
+            },
             Relation::View(view) => view::check::step(view, &mut cursor.view, scope, found),
         }
     }

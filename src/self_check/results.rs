@@ -20,10 +20,14 @@ pub struct Listed {
     pub record: Record,
 }
 
-/// Returns all tracked tables and views. A view that was rebuilt has had no walk yet.
+/// Returns all tracked tables, scopes and views. A view that was rebuilt has had no walk yet.
 pub fn all() -> Result<Vec<Listed>> {
     let mut records = catalog::walk_records()?;
-    let tables = catalog::tracked_tables()?.into_iter().map(|(table, _)| (table, 0));
+    let tables = catalog::tracked_tables()?
+        .into_iter()
+        .map(|(table, _)| table)
+        .chain(catalog::scope_tables()?)
+        .map(|table| (table, 0));
     let mut all = Vec::from_iter(tables.chain(catalog::views()?.iter().map(|view| (view.relation, view.number))));
     all.sort_by_key(|(relation, _)| relation.to_u32());
     let listed = |(relation, number)| Listed {

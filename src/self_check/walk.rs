@@ -126,7 +126,8 @@ impl Walk {
         let (keys, stream, differing) = (tally.keys, tally.subject.stream, found.len() as u64 + unlisted);
         let (check, comparisons) = tally.finish(run::now_ms());
         let (is_damaged, walked_ms) = (chains.is_damaged, Some(begun_ms));
-        let check = check.filter(|_| !is_damaged);
+        let is_divided = matches!(relation, Relation::Table(tracked) if tracked.is_divided());
+        let check = check.filter(|_| !is_damaged && !is_divided);
         let record = Record { walked_ms, due_since_ms: None, is_damaged, keys, differing, check, comparisons };
         let stored_ms = catalog::lock_walk_record(self.relation)?.walked_ms;
         if stored_ms == earlier_ms || stored_ms <= record.walked_ms {

@@ -76,7 +76,7 @@ fn row_of(purpose: CutFor) -> catalog::CutFor {
 
 fn key_changes<'a>(histories: &'a Histories, key: String, mut changes: Vec<Change>) -> KeyChanges<'a, Contexts> {
     changes.retain(|change| !histories.is_apart(&change.mark.site));
-    let Tracked { crdts, first_values, .. } = histories.tracked;
+    let (crdts, first_values) = (&histories.tracked.crdts, &histories.tracked.first_values);
     KeyChanges { key, changes, crdts, first_values, causality: &histories.contexts }
 }
 
@@ -228,7 +228,7 @@ impl Tables for Site {
         self.store_cut(stream, CutFor::Rows, Some(cut))?;
         match rows {
             Rewrite::All => merge::rewrite_all(&tracked, None),
-            Rewrite::Keys(keys) => merge::refresh(tracked.table, keys, None),
+            Rewrite::Keys(keys) => merge::refresh(stream, keys, None),
         }
     }
 }

@@ -11,13 +11,12 @@ use crate::catalog::RowEvent;
 use crate::error::Result;
 use crate::pg::boundary::{check_interrupts, try_pg};
 use crate::pg::{partition, spi};
-use crate::settings;
 use crate::state::partitions::Tid;
 use crate::state::transaction;
 use crate::tracking::changes::write_moves;
 use crate::tracking::content::{Before, Content};
-use crate::tracking::events::Appender;
 use crate::tracking::rows::each;
+use crate::tracking::scopes::appenders::Appenders;
 use crate::tracking::table::Tracked;
 use crate::tracking::versions::Versions;
 use gundb_core::tracked::{INSERTED, row_id};
@@ -54,18 +53,17 @@ impl Drop for Snapshot {
 /// `relation` is the table that `tracked` describes, open.
 pub unsafe fn write_rows(relation: pg_sys::Relation, tracked: &Tracked, snapshot: &Snapshot) -> Result<()> {
     spi::as_table_owner(tracked.table, || {
-        let (mut content, mut appender) = (Content::of(tracked), Appender::open(tracked)?);
-        let stream = appender.stream.id;
-        settings::with_context(|context| appender.set_context(context))?;
+        let (mut content, mut appenders) = (Content::of(tracked), Appenders::new());
+        let stream = gundb_core::StreamId::of_name(&tracked.stream);
         // SAFETY: the caller's promise.
         unsafe {
             each(relation, snapshot.get(), |row| {
                 let (key, data) = (content.key(row)?, content.data(Before::Nothing, row)?.unwrap_or_default());
                 let id = Some(row_id(stream, &data));
-                appender.push(RowEvent { id, ..RowEvent::new(INSERTED, key, data) })
+                appenders.of_row(tracked, row)?.push(RowEvent { id, ..RowEvent::new(INSERTED, key, data) })
             })?;
         }
-        appender.flush()
+        appenders.flush()
     })
 }
 

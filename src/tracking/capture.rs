@@ -19,17 +19,19 @@ use crate::state::transaction;
 use crate::tracking::changes::{Expected, write};
 use crate::tracking::options::series;
 use crate::tracking::row_change::RowChange;
+use crate::tracking::scopes::children;
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::unfinished::{are_written, unfinished_tables};
 use crate::tracking::{blank, commit_trigger, first, merge, reach, refusal, rows};
 use pgrx::pg_sys::{self, Datum, Oid};
+use std::ffi::CStr;
 use std::rc::Rc;
 
 const BEFORE_ROW: u32 = pg_sys::TRIGGER_EVENT_BEFORE | pg_sys::TRIGGER_EVENT_ROW;
 
 sql_function! {
     /// `gundb.track()`: the trigger, AFTER INSERT OR UPDATE OR DELETE FOR EACH ROW, and BEFORE TRUNCATE. A table
-    /// with a series also has it BEFORE INSERT OR UPDATE.
+    /// with a series also has it BEFORE INSERT OR UPDATE. So has a child of scopes, and deferred too.
     fn gundb_track(call) {
         // SAFETY: `call` holds PostgreSQL's own fcinfo.
         unsafe {
@@ -39,10 +41,14 @@ sql_function! {
             }
             let trigger = &*context.cast::<pg_sys::TriggerData>();
             if trigger.tg_event & BEFORE_ROW == BEFORE_ROW {
-                return series::into_range(trigger).map(Datum::from);
+                let is_of_scope = CStr::from_ptr((*trigger.tg_trigger).tgname).to_bytes() == catalog::SCOPE_TRIGGER.as_bytes();
+                return if is_of_scope { children::with_scope(trigger) } else { series::into_range(trigger) }.map(Datum::from);
             }
             if restore::is_open() {
                 return Ok(Datum::null());
+            }
+            if (*trigger.tg_trigger).tgdeferrable {
+                return children::before_commit(trigger).map(|()| Datum::null());
             }
             if let Some(arriving) = merge::table_being_written() {
                 return Err(refusal::repeated_everywhere((*trigger.tg_relation).rd_id, arriving)?.into());
@@ -51,7 +57,11 @@ sql_function! {
                 pg_sys::TRIGGER_EVENT_TRUNCATE => truncate((*trigger.tg_relation).rd_id)?,
                 event => {
                     let (tracked, partition) = table::of_trigger(trigger)?;
-                    RowChange { tracked: &tracked, partition: partition.as_deref(), trigger, event }.note()?;
+                    let change = RowChange { tracked: &tracked, partition: partition.as_deref(), trigger, event };
+                    change.note()?;
+                    if tracked.is_divided() {
+                        change.open_scopes()?;
+                    }
                 }
             }
         }
@@ -94,15 +104,15 @@ pub fn write_expecting(expected: Option<&Expected>) -> Result<()> {
         tables.sort_by(|a, b| a.tracked.stream.cmp(&b.tracked.stream));
         for Changed { relation, tracked, changes } in tables {
             reach::before_write(&tracked)?;
-            let expected = expected.filter(|expected| expected.table == tracked.table);
+            let expected = expected.filter(|expected| expected.part.table == tracked.table);
             // SAFETY: the relation is open.
             let write = || unsafe { write(relation, &tracked, &changes, expected) };
             let keys = match may_look_up_names(&tracked)? {
                 true => spi::as_table_owner(tracked.table, write)?,
                 false => spi::as_table_owner_unpinned(tracked.table, write)?,
             };
-            if !keys.is_empty() {
-                merge::rewrite(&tracked, keys, &tracked.crdts)?;
+            for (part, keys) in keys {
+                merge::rewrite(&tracked.with_part(part), keys, &tracked.crdts)?;
             }
             // SAFETY: opened below.
             unsafe { pg_sys::relation_close(relation, pg_sys::NoLock as i32) };
@@ -140,7 +150,7 @@ fn may_look_up_names(tracked: &Tracked) -> Result<bool> {
         TIMEOID,
         INTERVALOID,
     ];
-    if tracked.columns.iter().any(|column| !PLAIN.contains(&column.kind)) {
+    if tracked.is_divided() || tracked.columns.iter().any(|column| !PLAIN.contains(&column.kind)) {
         return Ok(true);
     }
     // The lock keeps the answer true.

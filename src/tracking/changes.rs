@@ -1,7 +1,7 @@
 //! Turns changed rows into events: compares each row as it was with what stands now.
 //!
-//! A row is the same as long as its key is. So a key that changes is a row deleted and another inserted, and a row that
-//! is deleted and inserted again is updated.
+//! A row is the same as long as its key and scope are. So a change of either is a row deleted and another inserted, and
+//! a row that is deleted and inserted again is updated.
 //!
 //! Unsafe: tuples.
 
@@ -13,21 +13,21 @@ use crate::state::changes::{First, Origin, TableChanges};
 use crate::state::partitions::Tid;
 use crate::state::transaction;
 use crate::tracking::content::{Before, Content, Row};
-use crate::tracking::events::Appender;
 use crate::tracking::options::series;
-use crate::tracking::table::Tracked;
+use crate::tracking::scopes::appenders::Appenders;
+use crate::tracking::table::{Part, Tracked};
 use crate::tracking::told::ExpectedRow;
 use crate::tracking::versions::{Version, Versions};
 use gundb_core::Json;
 use gundb_core::tracked::{BECAME, DELETED, INSERTED, UPDATED, WAS};
 use pgrx::PgMemoryContexts;
-use pgrx::pg_sys::{self, Oid};
-use std::collections::{BTreeSet, HashMap};
+use pgrx::pg_sys;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// Rows that were written because the events say so. Only what differs from them is a change.
 pub struct Expected {
-    pub table: Oid,
+    pub part: Tracked,
     /// Rows by key; None for a row that was deleted.
     pub rows: HashMap<String, Option<ExpectedRow>>,
 }
@@ -38,9 +38,9 @@ pub struct Expected {
 /// # Safety
 /// The versions are those of the table that `tracked` describes.
 pub unsafe fn write_moves(versions: Versions, tracked: &Tracked, gone: &[Tid], came: &[Tid]) -> Result<()> {
-    let (content, appender) = (Content::of(tracked), Appender::open(tracked)?);
+    let (content, appenders) = (Content::of(tracked), Appenders::new());
     let mut writer =
-        Writer { tracked, versions, content, appender, expected: None, moves: Vec::new(), unmerged: Vec::new() };
+        Writer { tracked, versions, content, appenders, expected: None, moves: Vec::new(), unmerged: BTreeMap::new() };
     let mut memory = PgMemoryContexts::new("gundb changed rows");
     // SAFETY: nothing that is allocated for a row is used after it.
     let mut in_memory = |f: &mut dyn FnMut() -> Result<()>| unsafe {
@@ -62,7 +62,7 @@ pub unsafe fn write_moves(versions: Versions, tracked: &Tracked, gone: &[Tid], c
     for i in 0..writer.moves.len() {
         in_memory(&mut || writer.write_move(&changes, i))?;
     }
-    writer.appender.flush()
+    writer.appenders.flush()
 }
 
 /// Writes the changes of a table as events. Returns the keys of rows whose CRDT values are yet to be merged with those
@@ -75,11 +75,12 @@ pub unsafe fn write(
     tracked: &Tracked,
     changes: &TableChanges,
     expected: Option<&Expected>,
-) -> Result<Vec<String>> {
+) -> Result<BTreeMap<Part, Vec<String>>> {
     // SAFETY: the caller's promise.
     let versions = unsafe { Versions::of_notes(relation, &changes.rows)? };
-    let (content, appender) = (Content::of(tracked), Appender::open(tracked)?);
-    let mut writer = Writer { tracked, versions, content, appender, expected, moves: Vec::new(), unmerged: Vec::new() };
+    let (content, appenders) = (Content::of(tracked), Appenders::new());
+    let mut writer =
+        Writer { tracked, versions, content, appenders, expected, moves: Vec::new(), unmerged: BTreeMap::new() };
     let mut memory = PgMemoryContexts::new("gundb changed rows");
     // SAFETY: nothing that is allocated for a row is used after it.
     let mut in_memory = |f: &mut dyn FnMut() -> Result<()>| unsafe {
@@ -106,7 +107,7 @@ pub unsafe fn write(
     for i in 0..writer.moves.len() {
         in_memory(&mut || writer.write_move(changes, i))?;
     }
-    writer.appender.flush()?;
+    writer.appenders.flush()?;
     Ok(writer.unmerged)
 }
 
@@ -134,10 +135,10 @@ struct Writer<'a> {
     tracked: &'a Tracked,
     versions: Versions,
     content: Content<'a>,
-    appender: Appender,
+    appenders: Appenders,
     expected: Option<&'a Expected>,
     moves: Vec<Move>,
-    unmerged: Vec<String>,
+    unmerged: BTreeMap<Part, Vec<String>>,
 }
 
 impl<'a> Writer<'a> {
@@ -227,22 +228,27 @@ impl<'a> Writer<'a> {
         match key_change {
             KeyChange::Returned => Ok(()),
             KeyChange::Added => {
-                let former = self.other_key(i, i.wrapping_sub(1), KeyChange::Removed)?;
+                let former = self.other_key(&row, i, i.wrapping_sub(1), KeyChange::Removed)?;
                 self.inserted(changes, number, &row, former)
             }
             KeyChange::Removed => {
                 // SAFETY: a row of the table.
                 let key = unsafe { self.content.key(&row)? };
-                if self.expected_at(&key).is_some_and(Option::is_none) {
+                if self.expected_at(&key, &row).is_some_and(Option::is_none) {
                     return Ok(());
                 }
                 if self.tracked.is_partitioned {
-                    transaction::with(|t| {
-                        t.changes.partitions.deleted.insert((self.tracked.table.to_u32(), hash(&key)))
-                    });
+                    let hash = self.hash_in_scope(&key, &row)?;
+                    transaction::with(|t| t.changes.partitions.deleted.insert((self.tracked.table.to_u32(), hash)));
                 }
-                let later = self.other_key(i, i + 1, KeyChange::Added)?;
-                self.push(changes, number, RowEvent::new(DELETED, key, "{}".to_owned()), later.map(|key| (BECAME, key)))
+                let later = self.other_key(&row, i, i + 1, KeyChange::Added)?;
+                self.push(
+                    changes,
+                    number,
+                    &row,
+                    RowEvent::new(DELETED, key, "{}".to_owned()),
+                    later.map(|key| (BECAME, key)),
+                )
             }
             KeyChange::Replaces(other) => {
                 let tid = self.moves[other as usize].tid;
@@ -254,7 +260,8 @@ impl<'a> Writer<'a> {
     }
 
     /// Returns the key of the move `other`, if it and the move `i` are a delete and an insert that change a row's key.
-    fn other_key(&mut self, i: usize, other: usize, key_change: KeyChange) -> Result<Option<String>> {
+    /// No scope learns a key of another.
+    fn other_key(&mut self, own: &Row, i: usize, other: usize, key_change: KeyChange) -> Result<Option<String>> {
         let other = self
             .moves
             .get(other)
@@ -262,7 +269,7 @@ impl<'a> Writer<'a> {
         let Some(version) = other.and_then(|other| self.versions.at(other.tid)) else { return Ok(None) };
         let row = self.versions.row(&version);
         // SAFETY: a row of the table.
-        unsafe { self.content.key(&row).map(Some) }
+        unsafe { self.tracked.part_of(own)?.has_row(&row)?.then(|| self.content.key(&row)).transpose() }
     }
 
     fn inserted(&mut self, changes: &TableChanges, number: usize, row: &Row, former: Option<String>) -> Result<()> {
@@ -270,23 +277,28 @@ impl<'a> Writer<'a> {
         // SAFETY: a row of the table.
         let key = unsafe { self.content.key(row)? };
         if self.tracked.is_partitioned && self.expected.is_none() {
-            self.warn_of_broken_move(&key)?;
+            self.warn_of_broken_move(self.hash_in_scope(&key, row)?)?;
         }
-        let (kind, before) = match self.expected_at(&key) {
+        let (kind, before) = match self.expected_at(&key, row) {
             Some(Some(told)) => (UPDATED, Before::Expected(told)),
             _ => (INSERTED, Before::Nothing),
         };
         // SAFETY: as above.
         let data = unsafe { self.content.data(before, row)? };
         data.map_or(Ok(()), |data| {
-            self.push(changes, number, RowEvent::new(kind, key, data), former.map(|key| (WAS, key)))
+            self.push(changes, number, row, RowEvent::new(kind, key, data), former.map(|key| (WAS, key)))
         })
     }
 
+    fn hash_in_scope(&self, key: &str, row: &Row) -> Result<u64> {
+        // SAFETY: a row of the table.
+        Ok(hash(key) ^ hash(unsafe { self.tracked.part_of(row)? }.stream_name()))
+    }
+
     /// Warns once if a row comes back whose delete this transaction had to write early.
-    fn warn_of_broken_move(&self, key: &str) -> Result<()> {
+    fn warn_of_broken_move(&self, hash: u64) -> Result<()> {
         let table = self.tracked.table;
-        if !transaction::with(|t| t.changes.partitions.deleted.contains(&(table.to_u32(), hash(key)))) {
+        if !transaction::with(|t| t.changes.partitions.deleted.contains(&(table.to_u32(), hash))) {
             return Ok(());
         }
         transaction::with(|t| t.changes.partitions.deleted.retain(|(other, _)| *other != table.to_u32()));
@@ -303,19 +315,20 @@ impl<'a> Writer<'a> {
         // SAFETY: rows of the table.
         unsafe {
             let key = self.expected.map(|_| self.content.key(row)).transpose()?;
-            let told = key.and_then(|key| self.expected_at(&key)).and_then(Option::as_ref);
+            let told = key.and_then(|key| self.expected_at(&key, row)).and_then(Option::as_ref);
             if told.is_none() && self.content.needs_merge(before, row)? {
-                self.unmerged.push(self.content.key(row)?);
+                self.unmerged.entry(self.tracked.part_of(row)?.part).or_default().push(self.content.key(row)?);
             }
             let before = told.map_or(Before::Row(before), Before::Expected);
             let Some(data) = self.content.data(before, row)? else { return Ok(()) };
             let key = self.content.key(row)?;
-            self.push(changes, number, RowEvent::new(UPDATED, key, data), None)
+            self.push(changes, number, row, RowEvent::new(UPDATED, key, data), None)
         }
     }
 
-    fn expected_at(&self, key: &str) -> Option<&'a Option<ExpectedRow>> {
-        self.expected.and_then(|expected| expected.rows.get(key))
+    fn expected_at(&self, key: &str, row: &Row) -> Option<&'a Option<ExpectedRow>> {
+        // SAFETY: a row of the table.
+        self.expected.filter(|it| matches!(unsafe { it.part.has_row(row) }, Ok(true)))?.rows.get(key)
     }
 
     /// Appends an event. `other_key` is a member for its meta, by which forgetting follows a change of the key.
@@ -323,16 +336,19 @@ impl<'a> Writer<'a> {
         &mut self,
         changes: &TableChanges,
         number: usize,
+        row: &Row,
         mut event: RowEvent,
         other_key: Option<(&str, String)>,
     ) -> Result<()> {
-        self.appender.set_context(changes.context(number))?;
+        // SAFETY: a row of the table.
+        let appender = unsafe { self.appenders.of_row(self.tracked, row)? };
+        appender.set_context(changes.context(number))?;
         if event.kind != INSERTED && transaction::with(|t| t.changes.is_act()) {
-            self.appender.mark(&mut event);
+            appender.mark(&mut event);
         }
         match other_key {
-            Some((name, key)) => self.appender.push_noting(event, name, Json::String(key)),
-            None => self.appender.push(event),
+            Some((name, key)) => appender.push_noting(event, name, Json::String(key)),
+            None => appender.push(event),
         }
     }
 }

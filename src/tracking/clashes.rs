@@ -7,7 +7,7 @@ use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::scan::Visibility;
 use crate::pg::{datum, spi};
 use crate::tracking::closed::HeldHistory;
-use crate::tracking::histories::{Histories, History, with_histories};
+use crate::tracking::histories::{Histories, History, contested_parts, each_history};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::told::{key_texts, text_for};
 use crate::{catalog, sql_function};
@@ -26,7 +26,7 @@ const SCANNED_BYTES_MAX: i64 = 16 << 20;
 pub fn problems(histories: &Histories, found: &mut Vec<Problem>) -> Result<()> {
     let tracked = histories.tracked;
     let label = catalog::quoted_table(tracked.table)?;
-    let Some(keys) = catalog::clashed_keys(tracked.table, histories.stream.table, SCANNED_BYTES_MAX)? else {
+    let Some(keys) = catalog::clashed_keys(tracked.id(), histories.stream.table, SCANNED_BYTES_MAX)? else {
         if tracked.declarations.is_shared()? {
             let problem = Problem::unknown(
                 Code::ClashesUnsearched,
@@ -41,7 +41,7 @@ pub fn problems(histories: &Histories, found: &mut Vec<Problem>) -> Result<()> {
     };
     let (mut deleted, mut changed, mut properties) = (0, 0, BTreeSet::new());
     let held = HeldHistory::of(histories)?;
-    for key in &keys {
+    for key in keys.iter().filter(|key| tracked.without_prefix(key).is_some()) {
         let history = held.whole(key)?;
         let Some(lost) = lost_values(&history) else { continue };
         *(if history.row().is_none() { &mut deleted } else { &mut changed }) += 1;
@@ -100,8 +100,9 @@ sql_function! {
         if let Some(tracked) = table::find(table)?
             && may_read_both(&tracked)?
         {
-            let found = with_histories(&tracked, Visibility::Snapshot, |histories| clashed_values(histories, &names))?;
-            found.iter().for_each(|texts| rows.push(&[Some(datum::text_array(texts))]));
+            each_history(&contested_parts(&tracked)?, Visibility::Snapshot, |histories| {
+                clashed_values(histories, &names).map(|all| all.iter().for_each(|texts| rows.push(&[Some(datum::text_array(texts))])))
+            })?;
         }
         Ok(rows.done())
     }
@@ -118,9 +119,9 @@ fn clashed_values(histories: &Histories, names: &[String]) -> Result<BTreeSet<Ve
     }
     let access = catalog::row_access(tracked.table)?;
     let held = HeldHistory::of(histories)?;
-    for key in catalog::clashed_keys(tracked.table, histories.stream.table, i64::MAX)?.unwrap_or_default() {
+    for key in catalog::clashed_keys(tracked.id(), histories.stream.table, i64::MAX)?.unwrap_or_default() {
         let history = held.whole(&key)?;
-        let Some(lost) = lost_values(&history) else { continue };
+        let Some(lost) = lost_values(&history).filter(|_| tracked.without_prefix(&key).is_some()) else { continue };
         if !numbers.iter().any(|number| lost.contains_key(&tracked.columns[*number].property)) {
             continue;
         }

@@ -59,7 +59,7 @@ impl<'a> HeldHistory<'a> {
         let Histories { tracked, stream, cut, .. } = self.histories;
         let mut lost = Vec::new();
         if self.base != *cut {
-            for key in catalog::disputed_keys(tracked.table, stream.table)? {
+            for key in catalog::disputed_keys(tracked.id(), stream.table)? {
                 self.each_hidden(&key, |one| lost.extend([one.other.mark, one.winner.mark]))?;
             }
         }

@@ -5,6 +5,7 @@
 //!
 //! Unsafe: the system stream's table.
 
+use crate::catalog::TABLE_SCOPED;
 use crate::error::Result;
 use crate::pg::scan::{self, EventScan, Visibility};
 use crate::tracking::declarations::{TABLE_CONFIGURED, TABLE_RENAMED};
@@ -44,7 +45,7 @@ impl Concerned {
 
     fn add(&mut self, kind: &str, key: Option<&str>) -> ControlFlow<()> {
         match kind {
-            STREAM_DECLARED | TABLE_TRACKED | TABLE_CONFIGURED | TABLE_OPTIONS | OPTIONS_CONFIRMED => {
+            STREAM_DECLARED | TABLE_TRACKED | TABLE_CONFIGURED | TABLE_OPTIONS | OPTIONS_CONFIRMED | TABLE_SCOPED => {
                 self.streams.extend(key.map(str::to_owned))
             }
             CLAIMED | REQUESTED | GIVEN | SPENT => self.ledgers.extend(key.map(str::to_owned)),

@@ -11,7 +11,7 @@ use crate::sql_function;
 use crate::tracking::capture::write_all;
 use crate::tracking::closed::HeldHistory;
 use crate::tracking::events::Appender;
-use crate::tracking::histories::{Histories, History, with_histories};
+use crate::tracking::histories::{Histories, History, contested_parts, each_history, with_histories};
 use crate::tracking::overlaps;
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::told::text_for;
@@ -26,8 +26,9 @@ sql_function! {
     /// `table_conflicts(table, key)`
     fn gundb_table_conflicts(call) {
         let (tracked, rows) = (readable_table(call)?, call.rows());
-        with_histories(&tracked, Visibility::Snapshot, |histories| {
-            each_conflict(histories, call.text(1), |key, conflict| rows.push(&row(histories, key, conflict)))
+        let key = call.text(1).map(|key| tracked.with_prefix(key.to_owned()));
+        each_history(&contested_parts(&tracked)?, Visibility::Snapshot, |histories| {
+            each_conflict(histories, key.as_deref(), |key, conflict| rows.push(&row(histories, key, conflict)))
         })?;
         Ok(rows.done())
     }
@@ -46,7 +47,9 @@ sql_function! {
         write_all()?;
         // Meanwhile no further conflict arrives, and no key is forgotten.
         advisory::lock_rows(tracked.table, pg_sys::ShareLock)?;
-        spi::with_latest_snapshot(|| close(&tracked, call.text(1))).map(ret::int8)
+        let key = call.text(1).map(|key| tracked.with_prefix(key.to_owned()));
+        let close_all = || contested_parts(&tracked)?.iter().map(|part| close(part, key.as_deref())).sum();
+        spi::with_latest_snapshot(close_all).map(ret::int8)
     }
 }
 
@@ -67,7 +70,7 @@ fn close(tracked: &Tracked, key: Option<&str>) -> Result<i64> {
     let count = keys.len() as i64;
     keys.sort();
     keys.dedup();
-    catalog::uncount(tracked.table, StreamId::of_name(&tracked.stream), &keys)?;
+    catalog::uncount(tracked.table, StreamId::of_name(tracked.stream_name()), &keys)?;
     spi::as_table_owner(tracked.table, || {
         let mut appender = Appender::open(tracked)?;
         settings::with_context(|context| appender.set_context(context))?;
@@ -94,8 +97,7 @@ fn each_conflict(histories: &Histories, key: Option<&str>, mut found: impl FnMut
         shown(tracked, &held, &histories.history(changes)).iter().for_each(|conflict| found(key, conflict));
         held.each_hidden(key, |conflict| found(key, conflict)).map(drop)
     };
-    let keys =
-        if let Some(key) = key { Some(vec![key.to_owned()]) } else { catalog::contested_keys(tracked.table, 0)? };
+    let keys = if let Some(key) = key { Some(vec![key.to_owned()]) } else { catalog::contested_keys(tracked.id(), 0)? };
     let Some(keys) = keys else { return histories.each(None, list) };
     keys.iter().try_for_each(|key| match catalog::contested_since(tracked.table, key)? {
         Some(Hlc::MAX) if !histories.is_compared(key)? => Ok(()),
@@ -150,6 +152,6 @@ fn row(histories: &Histories, key: &str, one: &RowConflict) -> [Option<Datum>; 7
     let dot = |change: &Change| Some(ret::dot(&change.mark.dot(histories.stream.id)));
     let text = |json: &Json| text_for(json).map(|text| ret::text(&text));
     let name = one.column.map(|property| ret::text(name_of(histories.tracked, property)));
-    let (kind, key) = (Some(ret::text(one.kind.name())), Some(ret::text(key)));
+    let (kind, key) = (Some(ret::text(one.kind.name())), Some(ret::text(histories.tracked.shown(key))));
     [kind, key, name, dot(one.winner), text(&one.winner_value), dot(one.other), text(&one.other_value)]
 }

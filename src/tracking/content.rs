@@ -122,7 +122,7 @@ pub enum Before<'a> {
 
 /// Prints the rows of a tracked table.
 pub struct Content<'a> {
-    tracked: &'a Tracked,
+    pub tracked: &'a Tracked,
     /// Output functions by column, looked up when first needed.
     outputs: Vec<Option<Box<pg_sys::FmgrInfo>>>,
     memory: PgMemoryContexts,
@@ -136,13 +136,15 @@ impl<'a> Content<'a> {
         Content { tracked, outputs, memory, limit: settings::max_event_bytes() }
     }
 
-    /// Returns whether two rows have the same key.
+    /// Returns whether two rows have the same key and scope.
     ///
     /// # Safety
     /// Both are rows of the table.
     pub unsafe fn has_same_key(&self, a: &Row, b: &Row) -> bool {
         // SAFETY: the caller's promise.
-        self.tracked.key.iter().all(|column| unsafe { is_same(&self.tracked.columns[*column], a, b) })
+        let is_same = |column| unsafe { is_same(column, a, b) };
+        self.tracked.key.iter().all(|at| is_same(&self.tracked.columns[*at]))
+            && self.tracked.scope_column().is_none_or(is_same)
     }
 
     /// Returns the text of a row's key: that of its column, or a JSON array for several columns.
@@ -155,7 +157,7 @@ impl<'a> Content<'a> {
         if let [column] = tracked.key.as_slice() {
             // SAFETY: the caller's promise.
             let value = unsafe { self.value(*column, row.values[tracked.columns[*column].place])? };
-            return Ok(value.text().to_owned());
+            return Ok(tracked.with_prefix(value.text().to_owned()));
         }
         let mut printer = Printer::new(self.limit);
         printer.begin_array().map_err(too_large)?;
@@ -165,7 +167,7 @@ impl<'a> Content<'a> {
             value.print(&mut printer).map_err(too_large)?;
         }
         printer.end_array().map_err(too_large)?;
-        Ok(printer.finish())
+        Ok(tracked.with_prefix(printer.finish()))
     }
 
     /// Returns the data of an event: the columns that differ from what was there before, and those tied to them. None

@@ -23,7 +23,7 @@ use crate::tracking::partitions::hidden;
 use crate::tracking::statement::{self, Statement};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::unfinished::{are_written, unfinished_tables};
-use crate::tracking::{commit_trigger, first, key_guard, migration, refusal, sums};
+use crate::tracking::{commit_trigger, first, key_guard, migration, refusal, scopes, sums};
 use pgrx::pg_sys::{self, Oid};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -202,6 +202,7 @@ pub fn after(Afterwards { altered, rewrites, guards_keys, sequence, tasks }: Aft
             series::refuse_column(&now, column)?;
         }
     }
+    scopes::declare::after_migration(&before, &now, &statement.computed)?;
     sums::tell_of_checks(Some(&before), &now)?;
     if now.declarations.is_shared()? {
         refuse_new_values(&before, &now, &statement)?;

@@ -32,6 +32,19 @@ struct Configuration {
     choices: Choices,
 }
 
+/// The data of [`catalog::TABLE_SCOPED`].
+#[derive(Serialize, Deserialize, Clone, PartialEq, Eq)]
+pub struct Scoping {
+    pub origin: Uuid,
+    pub group: String,
+    /// Property of the scope column.
+    pub column: String,
+    /// The own stream of a child's parent.
+    pub parent: Option<String>,
+    /// The child's properties that refer to it, each with the parent's.
+    pub by: Vec<(String, String)>,
+}
+
 /// All statements about one table.
 pub struct Declarations {
     /// Layouts in total order, with their sites.
@@ -50,19 +63,27 @@ pub struct Declarations {
     pub number: Option<u32>,
     /// The last confirmation of each site.
     pub confirmations: BTreeMap<SiteId, Confirmation>,
+    /// The scopes of the table that this site has, or would join.
+    pub scoping: Option<Scoping>,
 }
 
 impl Declarations {
     pub fn read(stream: &str) -> Result<Declarations> {
         let (mut layouts, mut configurations) = (Vec::<(SiteId, Layout)>::new(), Vec::new());
         let (mut definers, mut declared, mut confirmations) = (BTreeSet::new(), Vec::new(), BTreeMap::new());
-        let kinds = [TABLE_TRACKED, TABLE_CONFIGURED, TABLE_OPTIONS, OPTIONS_CONFIRMED];
+        let kinds = [TABLE_TRACKED, TABLE_CONFIGURED, TABLE_OPTIONS, OPTIONS_CONFIRMED, catalog::TABLE_SCOPED];
+        let mut scopings = Vec::new();
         for definition in catalog::table_definitions(stream, &kinds)? {
             definers.extend(definition.is_trusted.then_some(definition.site));
             match definition.kind.as_str() {
                 TABLE_TRACKED => layouts.extend(definition.data().map(|layout| (definition.site, layout))),
                 TABLE_OPTIONS if definitions::counts(&definition)? => declared.extend(definition.data::<Declared>()),
                 TABLE_OPTIONS => {}
+                catalog::TABLE_SCOPED => {
+                    // A site that overlooked this would send its rows to all.
+                    let counts = |one: &Scoping| definition.is_trusted || one.origin == definition.site.0;
+                    scopings.extend(definition.data().filter(counts));
+                }
                 OPTIONS_CONFIRMED => confirmations.extend(definition.data().map(|data| (definition.site, data))),
                 _ => configurations.extend(definition.data().map(|data| (definition.is_trusted, data))),
             }
@@ -82,7 +103,20 @@ impl Declarations {
             declared.into_iter().fold(TableOptions::default(), |all, one| one.options.travelling().after(&all));
         let number =
             schema.as_deref().filter(|_| options.needs_numbers()).map(definitions::own_number).transpose()?.flatten();
-        Ok(Declarations { layouts, configurations, definers, lineage, origin, options, schema, number, confirmations })
+        let joined = origin.or_else(|| layouts.iter().find_map(|(site, _)| lineage.origin_of(site)));
+        let scoping = scopings.into_iter().find(|one| Some(SiteId(one.origin)) == joined);
+        Ok(Declarations {
+            layouts,
+            configurations,
+            definers,
+            lineage,
+            origin,
+            options,
+            schema,
+            number,
+            confirmations,
+            scoping,
+        })
     }
 
     /// Returns the layouts of the sites that share an origin, in total order.

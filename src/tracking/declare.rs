@@ -23,10 +23,13 @@ use crate::tracking::options::{follow, series};
 use crate::tracking::partitions::reveal;
 use crate::tracking::refusal::{refuse_exclusion, refuse_stranger, refuse_sum, refuse_unfit};
 use crate::tracking::rows::with_relation;
+use crate::tracking::scopes::choice::Choice;
 use crate::tracking::stage::{self, Arguments};
 use crate::tracking::table::Tracked;
 use crate::tracking::unfinished::{are_written, refuse_unfinished};
-use crate::tracking::{begin, blank, capture, defaults, followers, join, keys, merge, sums, sync, table, untracked};
+use crate::tracking::{
+    begin, blank, capture, defaults, followers, join, keys, merge, part, scopes, sums, sync, table, untracked,
+};
 use crate::types::stream_name;
 use crate::view::build::clock_of;
 use crate::view::lock;
@@ -47,6 +50,8 @@ pub struct Options<'a> {
     pub theirs: bool,
     /// True if the table may only join a history that exists.
     pub only_join: bool,
+    /// The scopes of a table that is begun.
+    pub scopes: Option<&'a Choice>,
 }
 
 sql_function! {
@@ -129,15 +134,21 @@ fn not_arrived(stream: &str) -> Error {
 /// Begins the history of a table.
 fn begin(table: Oid, name: &str, options: &Options) -> Result<Tracked> {
     let stream_table = create_stream(table, name)?;
+    if Declarations::read(name)?.scoping.is_some() {
+        // Its rows are still in the scopes.
+        return resume(table, name, stream_table, options);
+    }
     catalog::clear_partitions(name)?;
+    let origin = Declarations::read(name)?.origin.map_or_else(run::site, Ok)?;
+    scopes::declare::begin(table, name, origin, options.scopes)?;
     let arguments = stage::arguments_among(table, name, &Layouts::default(), None)?.values;
     // Sites that join by the table's name must not get the stream of a table that has had that name before.
     let usual = catalog::stream_name_of_table(table)?;
     if usual != name && catalog::table_tracked_by(&usual)?.is_some() {
         declare_name(name, &usual)?;
     }
-    let origin = Declarations::read(name)?.origin.map_or_else(run::site, Ok)?;
     let tracked = declare(table, arguments, origin, Choices::default(), options)?;
+    scopes::declare::prepare(&tracked)?;
     let mut snapshot = Snapshot::latest()?;
     // SAFETY: the relation is open, and locked against changes of its definition.
     with_relation(table, |relation| unsafe { begin::write_rows(relation, &tracked, &snapshot) })?;
@@ -176,18 +187,20 @@ fn resume(table: Oid, name: &str, stream_table: Oid, options: &Options) -> Resul
     index(stream_table)?;
     let origin = origin.map_or_else(run::site, Ok)?;
     let has_members = declarations.layouts(Some(origin)).any(|(site, _)| !own.contains(site));
+    scopes::declare::add_column(table, declarations.scoping.as_ref())?;
     let Arguments { values: arguments, doubt } =
         stage::arguments_among(table, name, &declarations.layouts_of(Some(origin)), blank.as_deref())?;
     if let Some(doubt) = doubt.filter(|_| has_members && !options.theirs) {
         return wait(table, name, stream_table, declarations.origin.is_none(), doubt);
     }
     let tracked = declare(table, arguments, origin, declarations.last_choices(Some(origin), true), options)?;
+    scopes::declare::prepare(&tracked)?;
     if declarations.origin.is_some() {
         untracked::refuse_forgotten_rows(&tracked)?;
     }
     as_table_owner(table, || catalog::create_track_triggers(table, stream_table, &tracked.arguments))?;
     reveal::after_pause(&tracked)?;
-    if has_members || is_back || has_events_of_others(stream_table, &own)? {
+    if has_members || is_back || has_events_of_others(&tracked, &own)? {
         let only_here = tracked.columns.iter().filter(|column| !declarations.knows(&column.declared));
         join::give_rows(&tracked, &first::properties(only_here), options.theirs)?;
         merge::rewrite_all(&tracked, None)?;
@@ -242,7 +255,12 @@ fn again(table: Oid, stream_table: Oid, options: &Options) -> Result<Tracked> {
     let first = declarations.origins().find(|origin| !options.theirs || Some(*origin) != declarations.origin);
     let origin = first.or(declarations.origin).map_or_else(run::site, Ok)?;
     let is_new_origin = Some(origin) != declarations.origin && catalog::shares_tables()?;
-    if is_new_origin && (first.is_some() || has_events_of_others(stream_table, &own_sites()?)?) {
+    if is_new_origin && (first.is_some() || has_events_of_others(&before, &own_sites()?)?) {
+        if !catalog::table_definitions(&before.stream, &[catalog::TABLE_SCOPED])?.is_empty() {
+            let hint = "Make a new site of this one, and copy its rows there.";
+            let message = format!("table {label} was begun separately, and cannot be united with one that has scopes");
+            return Err(Error::new(state::BEGUN_APART, message).hint(hint).into());
+        }
         sync::write(&before, &[])?;
         join::give_way(&before, origin, options.theirs)?;
         let tracked = declare(table, arguments, origin, declarations.last_choices(Some(origin), true), options)?;
@@ -306,7 +324,7 @@ fn declare(
         declare_choices(&plain.stream, origin, choices)?;
     }
     table::invalidate(table);
-    describe(None)
+    describe(None).and_then(|tracked| scopes::declare::refuse_unfit(&tracked).map(|()| tracked))
 }
 
 /// Replaces chosen properties by those of the named columns, if any are named, and checks their columns.
@@ -332,9 +350,10 @@ fn choose(
     plain.columns.iter().filter(|column| chosen.contains(&column.property)).try_for_each(|column| refuse(plain, column))
 }
 
-fn has_events_of_others(stream_table: Oid, own: &BTreeSet<SiteId>) -> Result<bool> {
-    let clock = with_stream(stream_table, |_, stream| clock_of(stream, Visibility::Latest))?;
-    Ok(clock.iter().any(|head| !own.contains(&head.site)))
+fn has_events_of_others(tracked: &Tracked, own: &BTreeSet<SiteId>) -> Result<bool> {
+    let clock = |part: &Tracked| with_stream(part.stream_table()?, |_, stream| clock_of(stream, Visibility::Latest));
+    let clocks = tracked.parts()?.iter().map(clock).collect::<Result<Vec<_>>>()?;
+    Ok(clocks.iter().flat_map(|clock| clock.iter()).any(|head| !own.contains(&head.site)))
 }
 
 /// Gives a history the index that finds the inserts and deletes of a key, unless it has it.
@@ -444,7 +463,7 @@ sql_function! {
             }
             let name = stream::name_of_table(stream_table)?.unwrap_or_default();
             let error = Error::new(state::VIEW_IS_DERIVED, format!("cannot append to stream \"{name}\": it is the history of a table"));
-            Err(match catalog::table_tracked_by(&name)? {
+            Err(match part::tables_in(&name)?.pop() {
                 Some(table) => error.hint(format!("Change the rows of {}.", catalog::quoted_table(table)?)),
                 None => error.hint("The table no longer exists. SELECT gundb.drop_stream('name') drops its history."),
             }

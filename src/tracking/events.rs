@@ -2,7 +2,7 @@
 //!
 //! Unsafe: relations.
 
-use crate::catalog::{self, RowEvent};
+use crate::catalog::{self, PartId, RowEvent};
 use crate::error::{Error, Result, state};
 use crate::log::direct;
 use crate::settings;
@@ -16,14 +16,13 @@ use gundb_core::limits::KEY_BYTES_MAX;
 use gundb_core::tracked::{ACT, LATE, SEEN};
 use gundb_core::{Json, Limits, canonical_text};
 use pgrx::PgMemoryContexts;
-use pgrx::pg_sys::{self, Oid};
+use pgrx::pg_sys;
 use std::rc::Rc;
 
 /// Events on their way into a stream.
 pub struct Appender {
     pub stream: Rc<Stream>,
-    /// The tracked table.
-    table: Oid,
+    part: PartId,
     relation: pg_sys::Relation,
     /// True if no statement is needed.
     is_direct: bool,
@@ -40,9 +39,9 @@ impl Appender {
     const EVENTS_MAX: usize = 1_000;
     const BYTES_MAX: usize = 1 << 20;
 
-    /// Opens the stream of a table, as the table's owner.
+    /// Opens the stream of a part, as the table's owner.
     pub fn open(tracked: &Tracked) -> Result<Appender> {
-        let table = tracked.stream_table()?;
+        let table = tracked.history()?;
         // SAFETY: the relation stays open until the value drops.
         unsafe {
             let relation = pg_sys::relation_open(table, pg_sys::RowExclusiveLock as i32);
@@ -52,7 +51,7 @@ impl Appender {
             let (context, meta) = (None, "{}".to_owned());
             Ok(Appender {
                 stream,
-                table: tracked.table,
+                part: tracked.id(),
                 relation,
                 is_direct,
                 context,
@@ -119,7 +118,7 @@ impl Appender {
             events.iter_mut().for_each(|event| self.note(event, SEEN, Json::String(clock.clone())));
         }
         if shared::database()?.deferred(DeferredWork::TableRows).may_exist() {
-            let stamps = catalog::late_stamps(self.table, events.iter().map(|event| event.key.as_str()))?;
+            let stamps = catalog::late_stamps(self.part, events.iter().map(|event| event.key.as_str()))?;
             // Events with given ids are gundb's own, which judges by events and not by rows.
             for event in events.iter_mut().filter(|event| event.id.is_none()) {
                 if let Some(stamp) = stamps.get(&event.key) {

@@ -11,7 +11,6 @@ use crate::pg::spi;
 use crate::tracking::begin::Snapshot;
 use crate::tracking::column::Column;
 use crate::tracking::declarations::{declare_layout, own_sites};
-use crate::tracking::histories::{Histories, with_histories};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::told::ANYTHING_ELSE;
 use crate::tracking::{defaults, merge, sync};
@@ -139,10 +138,12 @@ pub fn decide(tracked: &Tracked, origin: SiteId) -> Result<u64> {
 fn commonest(tracked: &Tracked, column: &Column) -> Result<Option<String>> {
     /// Maximum different values that are counted.
     const VALUES_MAX: usize = 10_000;
-    let Some(number) = tracked.columns.iter().position(|other| other.place == column.place) else { return Ok(None) };
+    let number = tracked.columns.iter().position(|other| other.place == column.place);
+    // Any value of a scope would leave it.
+    let Some(number) = number.filter(|_| !tracked.is_divided()) else { return Ok(None) };
     let mut counts = BTreeMap::<String, u64>::new();
-    let count = |histories: &Histories| {
-        sync::each_key(histories, Snapshot::latest()?.get(), |content, _, row, history| {
+    let count = || {
+        sync::each_key(tracked, Visibility::Latest, Snapshot::latest()?.get(), |_, content, _, row, history| {
             let is_unspoken = history.row().is_some_and(|row| !row.cells.contains_key(column.property.as_str()));
             if let Some(row) = row.filter(|_| is_unspoken) {
                 // SAFETY: a value of the column.
@@ -154,8 +155,6 @@ fn commonest(tracked: &Tracked, column: &Column) -> Result<Option<String>> {
             Ok(())
         })
     };
-    spi::as_table_owner(tracked.table, || {
-        spi::with_latest_snapshot(|| with_histories(tracked, Visibility::Latest, count))
-    })?;
+    spi::as_table_owner(tracked.table, || spi::with_latest_snapshot(count))?;
     Ok(counts.into_iter().filter(|(_, count)| *count > 1).max_by_key(|(_, count)| *count).map(|(json, _)| json))
 }

@@ -6,6 +6,7 @@ use crate::pg::{advisory, spi};
 use crate::tracking::content::Content;
 use crate::tracking::conversion::{read, unless_refused};
 use crate::tracking::declarations::Declarations;
+use crate::tracking::part;
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::told::{UNLIMITED, key_texts, own_text, text_for};
 use crate::tracking::unfinished::refuse_unfinished;
@@ -42,7 +43,9 @@ pub fn keep_columns(stream: &str, columns: &[String]) -> Result<Option<Keep>> {
 /// Waits for those who are changing a row, whose events the order must name, if the stream tracks a table here.
 /// `has_events` says whether any event has the key.
 pub fn lock_row(stream: &str, key: &str, has_events: bool) -> Result<()> {
-    let Some(tracked) = tracked_by(stream)? else { return Ok(()) };
+    let Some(tracked) = tracked_by(part::own_stream(stream, key)?)?.and_then(|it| it.part_in(stream)) else {
+        return Ok(());
+    };
     let (access, texts) = (catalog::row_access(tracked.table)?, key_texts(&tracked, key)?);
     let of_row = spi::connect_as_caller(|spi| {
         let Some(row) = access.lock(spi, &texts)? else { return Ok(None) };
@@ -84,10 +87,10 @@ unsafe fn spell(tracked: &Tracked, values: impl Iterator<Item = Option<Datum>>) 
     let mut content = Content::of(tracked);
     // SAFETY: the caller's promise.
     let parts = tracked.key.iter().zip(values).map(|(number, value)| unsafe { content.json(*number, value) });
-    Ok(match parts.collect::<Result<Vec<_>>>()?.as_slice() {
+    Ok(tracked.with_prefix(match parts.collect::<Result<Vec<_>>>()?.as_slice() {
         [only] => own_text(only).unwrap_or_default(),
         parts => format!("[{}]", parts.join(", ")),
-    })
+    }))
 }
 
 /// Returns the values of the key's columns, unless the table could not have that key.

@@ -7,11 +7,11 @@ use crate::pg::scan::Visibility;
 use crate::pg::{partition, spi};
 use crate::state::stream;
 use crate::tracking::declarations::own_sites;
-use crate::tracking::histories::{Histories, with_histories};
+use crate::tracking::histories::{Histories, contested_parts, each_history, with_histories};
 use crate::tracking::options::health::Findings;
 use crate::tracking::partitions::hidden;
-use crate::tracking::table::{self, Tracked};
-use crate::tracking::{blank, clashes, first, followers, keys, reach, refusal, stage};
+use crate::tracking::table::{self, Part, Tracked};
+use crate::tracking::{blank, clashes, first, followers, keys, reach, refusal, scopes, stage};
 use crate::view::build::clock_of;
 use crate::{catalog, sql_function};
 use gundb_core::SiteId;
@@ -40,7 +40,7 @@ pub fn check() -> Result<Finding> {
 
 fn all_problems() -> Result<Vec<Problem>> {
     let own = own_sites()?;
-    let (mut all, mut of_options) = (Vec::new(), Findings::default());
+    let (mut all, mut of_options, mut groups) = (Vec::new(), Findings::default(), BTreeSet::new());
     for (table, name) in catalog::tracked_tables()? {
         let mut found = Vec::new();
         if !partition::tree(table)?.into_iter().all(|one| partition::try_lock(one, pg_sys::AccessShareLock)) {
@@ -51,10 +51,13 @@ fn all_problems() -> Result<Vec<Problem>> {
         } else if let Some(tracked) = table::find(table)? {
             found.extend(failure(table)?);
             spi::as_table_owner(table, || {
-                with_histories(&tracked, Visibility::Snapshot, |histories| {
-                    problems(histories, &own, &mut of_options, &mut found)
+                with_histories(&tracked.with_part(Part::Own), Visibility::Snapshot, |histories| {
+                    problems(&tracked, histories, &own, &mut of_options, &mut found)
                 })
             })?;
+            if tracked.scoping().is_some_and(|scoping| groups.insert(scoping.group.clone())) {
+                all.extend(scopes::health::problems(&tracked)?);
+            }
         }
         for problem in found {
             all.push(problem.about(catalog::quoted_table(table)?));
@@ -82,14 +85,14 @@ fn failure(table: pg_sys::Oid) -> Result<Option<Problem>> {
     Ok(Some(Problem::critical(Code::TableFailing, message).advise(advice)))
 }
 
-/// Adds the other problems of a table.
+/// Adds the other problems of a table, given its own stream.
 fn problems(
+    tracked: &Tracked,
     histories: &Histories,
     own: &BTreeSet<SiteId>,
     of_options: &mut Findings,
     found: &mut Vec<Problem>,
 ) -> Result<()> {
-    let tracked = histories.tracked;
     let label = catalog::quoted_table(tracked.table)?;
     let clock = clock_of(histories.stream, Visibility::Snapshot)?;
     if let Some(site) = catalog::tracked_at(&tracked.stream)?.filter(|_| tracked.is_blank()) {
@@ -131,7 +134,13 @@ fn problems(
         });
     }
     found.extend(hidden::note(tracked, &label)?);
-    clashes::problems(histories, found)?;
+    if tracked.is_divided() {
+        found.extend(scopes::health::bypass(&label, &clock)?);
+        each_history(&contested_parts(tracked)?, Visibility::Snapshot, |part| clashes::problems(part, found))?;
+        found.dedup_by(|a, b| a.message == b.message);
+    } else {
+        clashes::problems(histories, found)?;
+    }
     let writers = BTreeSet::from_iter(clock.iter().map(|head| Some(head.site).filter(|site| !own.contains(site))));
     of_options.of_table(tracked, &label, writers.len())?;
     found.extend(reach::problem(tracked, &clock)?);

@@ -9,7 +9,7 @@ use crate::catalog::{self, CutFor};
 use crate::error::{Error, Result, state};
 use crate::pg::jsonb::{self, Binary};
 use crate::pg::scan::{self, EventScan, IndexWalk, Stored, Visibility};
-use crate::pg::spi;
+use crate::pg::{index, spi};
 use crate::state::stream::Stream;
 use crate::tracking::declarations::own_sites;
 use crate::tracking::table::Tracked;
@@ -45,9 +45,9 @@ pub struct Histories<'a> {
     open_scan: Cell<Option<IndexWalk>>,
 }
 
-/// Runs `f` with the stream of a table.
+/// Runs `f` with the stream of a part.
 pub fn with_histories<T>(tracked: &Tracked, at: Visibility, f: impl FnOnce(&Histories) -> Result<T>) -> Result<T> {
-    with_stream(tracked.stream_table()?, |relation, stream| {
+    with_stream(tracked.history()?, |relation, stream| {
         let Some(by_key) = stream.by_key else {
             let label = &stream.label;
             return Err(Error::new(state::WRONG_STATE, format!("stream table {label} has no index on (key, hlc)"))
@@ -56,11 +56,34 @@ pub fn with_histories<T>(tracked: &Tracked, at: Visibility, f: impl FnOnce(&Hist
         };
         let only_of = tracked.declarations.origin.is_none().then(own_sites).transpose()?;
         let (contexts, open_scan) = (contexts(stream.id), Cell::new(None));
-        let cut = reading(at, || catalog::cut(stream.id, CutFor::Rows))?;
+        let cut =
+            if tracked.scoping().is_some() { None } else { reading(at, || catalog::cut(stream.id, CutFor::Rows))? };
         let histories = Histories { tracked, stream, cut, relation, by_key, at, contexts, only_of, open_scan };
         let value = f(&histories)?;
         histories.check().map(|()| value)
     })
+}
+
+/// Runs `f` with the stream of each of some parts.
+pub fn each_history(parts: &[Tracked], at: Visibility, mut f: impl FnMut(&Histories) -> Result<()>) -> Result<()> {
+    parts.iter().try_for_each(|part| with_histories(part, at, &mut f))
+}
+
+/// Returns the parts of a table in which a key has events, by their last ones. A single part is returned in any case.
+pub fn parts_with(tracked: &Tracked, key: &str, at: Visibility) -> Result<Vec<Tracked>> {
+    let mut found = Vec::new();
+    for part in tracked.parts()? {
+        let last = tracked.is_divided().then(|| with_histories(&part, at, |all| all.last_before(key, Hlc::MAX)));
+        let last = last.transpose()?;
+        found.extend((last != Some(None)).then_some((last, part)));
+    }
+    found.sort_by_key(|(last, _)| *last);
+    Ok(found.into_iter().map(|(_, part)| part).collect())
+}
+
+/// Returns the parts of a table that may have conflicts.
+pub fn contested_parts(tracked: &Tracked) -> Result<Vec<Tracked>> {
+    tracked.parts_among(|| catalog::contested_streams(tracked.table))
 }
 
 fn reading<T>(at: Visibility, f: impl FnOnce() -> Result<T>) -> Result<T> {
@@ -216,16 +239,49 @@ impl Histories<'_> {
             return found(key, self.changes(key)?);
         }
         let (mut last, mut changes) = (String::new(), Vec::new());
-        self.walk(EventScan::Keys { index: self.by_key }, |event| {
-            let Some(key) = event.key else { return Ok(()) };
+        self.walk_keys(None, |key, event| {
             if key != last && !changes.is_empty() {
                 found(&last, core::mem::take(&mut changes))?;
             }
             key.clone_into(&mut last);
             changes.push(change(event));
-            Ok(())
+            Ok(ControlFlow::Continue(()))
         })?;
         if changes.is_empty() { Ok(()) } else { found(&last, changes) }
+    }
+
+    /// Returns the next keys.
+    pub fn keys_after(&self, after: Option<&str>, keys_max: usize) -> Result<Vec<String>> {
+        let mut keys = Vec::<String>::new();
+        while keys.len() < keys_max {
+            let mut next = None;
+            self.walk_keys(keys.last().map(String::as_str).or(after), |key, _| {
+                next = Some(key.to_owned());
+                Ok(ControlFlow::Break(()))
+            })?;
+            let Some(key) = next else { break };
+            keys.push(key);
+        }
+        Ok(keys)
+    }
+
+    /// Passes the events of this part's keys after one, or of all, to `found`, key by key.
+    pub fn walk_keys(
+        &self,
+        after: Option<&str>,
+        mut found: impl FnMut(&str, &Stored) -> Result<ControlFlow<()>>,
+    ) -> Result<()> {
+        let own = self.tracked.stream.as_str();
+        let is_range = self.tracked.scoping().is_some() && index::is_bytewise(self.by_key);
+        let (start, prefix) = (is_range.then_some(own), [own, "/"].concat());
+        let of_part = |event: &Stored| match event.key {
+            Some(key) if self.tracked.without_prefix(key).is_some() => found(key, event),
+            Some(key) if is_range && key > prefix.as_str() => Ok(ControlFlow::Break(())),
+            _ => Ok(ControlFlow::Continue(())),
+        };
+        let which = EventScan::KeysAfter { index: self.by_key, key: after.or(start), from: Hlc::MIN };
+        // SAFETY: the relation is open.
+        unsafe { scan::walk(self.relation, which, self.at, of_part) }
     }
 
     /// Returns the events without a key, which belong to no row, except forgotten ones.

@@ -6,7 +6,7 @@ use crate::pg::scan::Visibility;
 use crate::pg::{datum, spi};
 use crate::tracking::content::{Before, Content};
 use crate::tracking::declarations::own_sites;
-use crate::tracking::histories::{Histories, with_histories};
+use crate::tracking::histories::{Histories, each_history};
 use crate::tracking::rows::{each, with_relation};
 use crate::tracking::sync;
 use crate::tracking::table::{self, Tracked};
@@ -37,18 +37,21 @@ sql_function! {
 /// Answers `check_view`.
 pub fn check(call: Call, tracked: &Tracked) -> Result<Datum> {
     let (rows, own) = (call.rows(), own_sites()?);
-    let report = |key: Option<&str>, problem: &str| rows.push(&[key.map(ret::text), Some(ret::text(problem))]);
-    let useless = |key: Option<&str>, change: &Change, reason: &str| {
-        let (id, stream) = (change.id, catalog::quote_literal(&tracked.stream));
+    let report = |key: Option<&str>, problem: &str| {
+        rows.push(&[key.map(|key| ret::text(tracked.shown(key))), Some(ret::text(problem))])
+    };
+    let useless = |histories: &Histories, key: Option<&str>, change: &Change, reason: &str| {
+        let (id, stream) = (change.id, catalog::quote_literal(&histories.stream.name));
         report(
             key,
             &format!("event {id} is not shown, since {reason}; to drop it: SELECT gundb.revert({stream}, '{{{id}}}');"),
         );
     };
-    let compare = |histories: &Histories| {
+    let compare = || {
         // SAFETY: a snapshot is active.
-        sync::each_key(histories, unsafe { pg_sys::GetActiveSnapshot() }, |content, key, row, history| {
-            match (row, history.row().map(|row| told(tracked, &row))) {
+        let snapshot = unsafe { pg_sys::GetActiveSnapshot() };
+        sync::each_key(tracked, Visibility::Snapshot, snapshot, |histories, content, key, row, history| {
+            match (row, history.row().map(|row| told(content.tracked, &row))) {
                 (None, None) => {}
                 (None, Some(_)) => report(Some(key), "the row is missing"),
                 (Some(_), None) => report(Some(key), "the row has no events"),
@@ -70,7 +73,7 @@ pub fn check(call: Call, tracked: &Tracked) -> Result<Datum> {
                     || change.write().is_some() && histories.cut.as_ref().is_some_and(|cut| cut.knows(&dot))
             };
             for (change, reason) in history.invalid().into_iter().filter(|(change, _)| !is_explained(change)) {
-                useless(Some(key), change, reason);
+                useless(histories, Some(key), change, reason);
             }
             for Change { id, .. } in histories.cut.iter().flat_map(|cut| history.too_late_for(cut)) {
                 report(Some(key), &format!("revert {id} has no effect, since its event is in closed history"));
@@ -92,12 +95,16 @@ pub fn check(call: Call, tracked: &Tracked) -> Result<Datum> {
             }
             Ok(())
         })?;
-        histories.keyless()?.standing().into_iter().for_each(|change| useless(None, change, "it has no key"));
-        Ok(())
+        each_history(&tracked.parts()?, Visibility::Snapshot, |histories| {
+            histories
+                .keyless()?
+                .standing()
+                .into_iter()
+                .for_each(|change| useless(histories, None, change, "it has no key"));
+            Ok(())
+        })
     };
-    spi::as_table_owner(tracked.table, || {
-        spi::with_latest_snapshot(|| with_histories(tracked, Visibility::Snapshot, compare))
-    })?;
+    spi::as_table_owner(tracked.table, || spi::with_latest_snapshot(compare))?;
     Ok(rows.done())
 }
 

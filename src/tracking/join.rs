@@ -91,7 +91,7 @@ impl<'a> Joiner<'a> {
             }
             let shared = |(json, column): (Option<_>, &Column)| json.filter(|_| !only_here.contains(&column.property));
             let here = content.told(row)?.into_iter().zip(&tracked.columns).map(shared).collect();
-            let there = history.row().map(|row| told(tracked, &row));
+            let there = history.row().map(|row| told(content.tracked, &row));
             let counters = there.as_ref().and_then(|there| risen_counters(tracked, &here, there));
             differences.compare(key, Some(here), there)?;
             Ok(counters.map(|data| RowEvent::new(UPDATED, key.to_owned(), data.to_string())))

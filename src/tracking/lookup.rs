@@ -9,17 +9,19 @@ use crate::pg::partition::Partition;
 use crate::pg::relation::find_key;
 use crate::pg::rewrite;
 use crate::pg::scan;
+use crate::pg::scan::Visibility;
 use crate::tracking::content::{Content, Row};
+use crate::tracking::histories::parts_with;
 use crate::tracking::merge::Input;
 use crate::tracking::partitions::placement::{self, Placement};
 use crate::tracking::rows::with_relation;
-use crate::tracking::table::Tracked;
+use crate::tracking::table::{Part, Tracked};
 use crate::tracking::told::key_texts;
 use crate::view::check_cursor::BlockCursor;
 use core::ptr::null_mut;
 use pgrx::pg_sys::{self, Datum, Oid, ScanDirection::ForwardScanDirection};
-use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 type Slot = *mut pg_sys::TupleTableSlot;
@@ -128,18 +130,18 @@ impl Lookup<'_> {
             }
             // An equal key may be spelt differently, and then has events of its own.
             let row = Row::of_slot(slot).in_root(partition.as_deref());
-            Ok((self.content.key(&row)? == key).then_some(row))
+            Ok((self.content.key(&row)? == key && tracked.has_row(&row)?).then_some(row))
         }
     }
 
     /// Returns the keys of the rows in the next blocks of one of the table's leaves.
-    pub fn next_keys(&mut self, leaf: Oid, cursor: &mut BlockCursor) -> Result<Vec<String>> {
+    pub fn next_keys(&mut self, leaf: Oid, cursor: &mut BlockCursor) -> Result<BTreeMap<Part, Vec<String>>> {
         let &mut Leaf { relation, slot, ref partition, .. } = self.leaf(leaf)?;
         let partition = partition.clone();
         // SAFETY: the relation is open.
         let blocks = unsafe { cursor.next(relation) };
-        let Some(last) = blocks.clone().last() else { return Ok(Vec::new()) };
-        let (mut keys, mut bounds) = (Vec::new(), [pg_sys::ItemPointerData::default(); 2]);
+        let Some(last) = blocks.clone().last() else { return Ok(BTreeMap::new()) };
+        let (mut keys, mut bounds) = (BTreeMap::<_, Vec<_>>::new(), [pg_sys::ItemPointerData::default(); 2]);
         let [from, to] = &mut bounds;
         pgrx::itemptr::item_pointer_set_all(from, blocks.start, 1);
         pgrx::itemptr::item_pointer_set_all(to, last, u16::MAX);
@@ -156,11 +158,31 @@ impl Lookup<'_> {
             let scan = try_pg(|| begin(relation, snapshot, 0, null_mut(), null_mut(), options))?;
             limit(scan, from, to);
             while try_pg(|| next(scan, ForwardScanDirection, slot))? {
-                keys.push(self.content.key(&Row::of_slot(slot).in_root(partition.as_deref()))?);
+                let row = Row::of_slot(slot).in_root(partition.as_deref());
+                keys.entry(self.tracked.part_of(&row)?.part).or_default().push(self.content.key(&row)?);
                 check_interrupts()?;
             }
             end(scan);
         }
         Ok(keys)
     }
+}
+
+/// Returns the parts that have events of some keys or their rows, each with those keys.
+pub fn parts_of_keys(tracked: &Tracked, keys: BTreeSet<String>) -> Result<Vec<(Tracked, BTreeSet<String>)>> {
+    if !tracked.is_divided() {
+        return Ok(vec![(tracked.clone(), keys)]);
+    }
+    let mut found = BTreeMap::<Part, BTreeSet<String>>::new();
+    with_lookup(tracked, |lookup| {
+        for key in keys {
+            // SAFETY: a row of the table.
+            let of_row = lookup.find(&key)?.map(|row| unsafe { tracked.part_of(&row) }).transpose()?;
+            for part in parts_with(tracked, &key, Visibility::Snapshot)?.into_iter().chain(of_row) {
+                found.entry(part.part).or_default().insert(key.clone());
+            }
+        }
+        Ok(())
+    })?;
+    Ok(found.into_iter().map(|(part, keys)| (tracked.with_part(part), keys)).collect())
 }

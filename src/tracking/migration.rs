@@ -17,6 +17,7 @@ use crate::tracking::{defaults, merge, sync};
 use gundb_core::SiteId;
 use gundb_core::tracked::UPDATED;
 use pgrx::pg_sys;
+use std::collections::BTreeMap;
 
 /// Tells other sites of a table's changed columns, and fills new ones with what other sites have given them.
 pub fn share_columns(before: &Tracked, now: &Tracked, origin: SiteId) -> Result<()> {
@@ -81,10 +82,10 @@ pub fn follow_types(before: &Tracked, now: &Tracked, statement: &Statement) -> R
     if changed.is_empty() {
         return Ok(true);
     }
-    let (is_shared, mut outdated) = (now.declarations.is_shared()?, Vec::new());
+    let (is_shared, mut outdated) = (now.declarations.is_shared()?, BTreeMap::<_, Vec<_>>::new());
     let mut has_same_keys = !now.key_names().iter().any(|name| statement.computed.contains(name));
     sync::appending_for_each_key(now, |content, key, row, history| {
-        let Some((row, events)) = row.zip(history.row().map(|row| told(now, &row))) else {
+        let Some((row, events)) = row.zip(history.row().map(|row| told(content.tracked, &row))) else {
             has_same_keys &= row.is_none() || changed.iter().all(|(new, _)| !now.key.contains(new));
             return Ok(None);
         };
@@ -93,7 +94,7 @@ pub fn follow_types(before: &Tracked, now: &Tracked, statement: &Statement) -> R
             let (Some(json), column) = (&events[number], &now.columns[number]) else { continue };
             match judge(content, number, column, &before.columns[old], json, row)? {
                 Cast::Faithful => {}
-                Cast::Outdated => outdated.push(key.to_owned()),
+                Cast::Outdated => outdated.entry(content.tracked.part.clone()).or_default().push(key.to_owned()),
                 Cast::Computed if is_shared => {
                     // SAFETY: a value of the column.
                     let cast = unsafe { content.json(number, row.value(column))? };
@@ -106,8 +107,12 @@ pub fn follow_types(before: &Tracked, now: &Tracked, statement: &Statement) -> R
         let data = unsafe { content.data(Before::Expected(&written), row)? };
         Ok(data.map(|data| RowEvent::new(UPDATED, key.to_owned(), data)))
     })?;
-    if !outdated.is_empty() {
-        merge::rewrite(now, outdated, &first::properties(changed.iter().map(|(number, _)| &now.columns[*number])))?;
+    for (part, keys) in outdated {
+        merge::rewrite(
+            &now.with_part(part),
+            keys,
+            &first::properties(changed.iter().map(|(number, _)| &now.columns[*number])),
+        )?;
     }
     if !has_same_keys && !is_shared {
         hidden::refuse_computing(now)?;

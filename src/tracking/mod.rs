@@ -30,6 +30,7 @@
 //! | `key_guard`, `setval` | guards of the key, and of the blocks of sequences |
 //! | `clashes`, `closed`, `sums` | open clashes; conflicts in closed history; sums under a CHECK |
 //! | `ddl`, `statement`, `migration` | migrations of the schema: what they may do, and the values that they give |
+//! | `part`, `scopes` | a table's rows in one stream; the streams of scopes, their rights, and children |
 //! | `partitions` | partitions that come and go; hidden ranges |
 //! | `once` | migrations of data |
 //! | `undo`, `forget` | reverts, applied to the table; orders to forget a row |
@@ -70,6 +71,7 @@ mod key;
 pub mod key_guard;
 pub mod keys;
 mod ledger;
+mod links;
 mod lookup;
 pub mod mend;
 pub mod merge;
@@ -77,6 +79,7 @@ mod migration;
 mod once;
 pub mod options;
 pub mod overlaps;
+pub mod part;
 pub mod partitions;
 pub mod past;
 pub mod pinned;
@@ -86,6 +89,7 @@ pub mod refusal;
 mod row_change;
 mod rows;
 pub mod schema;
+pub mod scopes;
 mod setval;
 mod stage;
 mod statement;

@@ -5,7 +5,7 @@ use crate::error::Result;
 use crate::pg::call::{Call, ret};
 use crate::pg::scan::Visibility;
 use crate::tracking::conversion::session_text;
-use crate::tracking::histories::{Histories, with_histories};
+use crate::tracking::histories::{Histories, each_history, parts_with};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::told::{ExpectedRow, told};
 use crate::view::as_of::not_kept;
@@ -32,10 +32,13 @@ pub fn tracked_or_view(relation: Oid) -> Result<Option<Rc<Tracked>>> {
 pub fn rows_at(call: Call, tracked: &Tracked, clock: Option<Clock>, key: Option<&str>) -> Result<Datum> {
     may_read(tracked.table)?;
     let rows = call.rows();
-    let mut texts =
-        rows.of_texts(tracked.columns.iter().map(|column| column.name.as_str()))?.generating(tracked.table)?;
-    with_histories(tracked, Visibility::Snapshot, |histories| {
-        let clock = clock_up_to(histories.stream, clock)?;
+    let of_parent = tracked.scope_column().filter(|column| column.name == catalog::SCOPE_COLUMN);
+    let names = tracked.columns.iter().chain(of_parent).map(|column| column.name.as_str());
+    let mut texts = rows.of_texts(names)?.generating(tracked.table)?;
+    let key = key.map(|key| tracked.with_prefix(key.to_owned()));
+    each_history(&tracked.parts()?, Visibility::Snapshot, |histories| {
+        let (tracked, clock) = (histories.tracked, clock_up_to(histories.stream, clock.clone())?);
+        let scope = of_parent.and(tracked.scope()).map(|(_, text)| text.map(str::to_owned));
         let cut = match &histories.cut {
             Some(cut) if cut.is_within(&clock) => histories.refuse_incomplete().map(|()| Some(cut.clone()))?,
             _ => oldest_cut(histories)?,
@@ -43,12 +46,14 @@ pub fn rows_at(call: Call, tracked: &Tracked, clock: Option<Clock>, key: Option<
         if let Some(cut) = cut.as_ref().filter(|cut| !cut.covered.difference(&clock).is_empty()) {
             return Err(not_kept(&tracked.stream, cut.before).into());
         }
-        histories.each(key, |_, mut changes| {
+        histories.each(key.as_deref(), |_, mut changes| {
             changes.retain(|change| change.carried.is_some() || clock.covers(&change.mark.dot(histories.stream.id)));
             let history = histories.history_under(cut.as_ref(), changes);
             let Some(row) = history.row().map(|row| told(tracked, &row)) else { return Ok(()) };
             let text = |(column, json): (_, Option<String>)| json.map_or(Ok(None), |json| session_text(column, &json));
-            texts.push(&tracked.columns.iter().zip(row).map(text).collect::<Result<Vec<_>>>()?)
+            texts.push(
+                &tracked.columns.iter().zip(row).map(text).chain(scope.clone().map(Ok)).collect::<Result<Vec<_>>>()?,
+            )
         })
     })?;
     Ok(rows.done())
@@ -66,8 +71,10 @@ fn oldest_cut(histories: &Histories) -> Result<Option<Cut>> {
 pub fn history(call: Call, tracked: &Tracked, key: &str) -> Result<Datum> {
     may_read(tracked.table)?;
     may_read(tracked.stream_table()?)?;
-    let (rows, mut shown) = (call.rows(), None);
-    with_histories(tracked, Visibility::Snapshot, |histories| {
+    let (rows, key, mut states) = (call.rows(), &tracked.with_prefix(key.to_owned()), Vec::new());
+    let is_divided = tracked.is_divided();
+    each_history(&parts_with(tracked, key, Visibility::Snapshot)?, Visibility::Snapshot, |histories| {
+        let (tracked, mut shown) = (histories.tracked, None);
         histories.history_under(oldest_cut(histories)?.as_ref(), histories.changes(key)?).each_state(|change, row| {
             pgrx::check_for_interrupts!();
             let row = row.map(|row| object(tracked, told(tracked, row)));
@@ -76,12 +83,25 @@ pub fn history(call: Call, tracked: &Tracked, key: &str) -> Result<Datum> {
                 let own = (change.action.kind(), change.mark.hlc);
                 let (kind, hlc) = change.carried.as_ref().map_or(own, |carried| (Some(CARRIED), carried.last));
                 let json = row.as_deref().map(ret::jsonb).transpose()?;
-                rows.push(&[Some(dot), Some(ret::hlc(hlc)), kind.map(ret::text), Some(id), json]);
+                let state = [Some(dot), Some(ret::hlc(hlc)), kind.map(ret::text), Some(id), json];
+                if is_divided {
+                    states.push((hlc, histories.stream.id, row.is_none(), state))
+                } else {
+                    rows.push(&state)
+                }
                 shown = row;
             }
             Ok(())
         })
     })?;
+    states.sort_by_key(|(hlc, ..)| *hlc);
+    // The two events of a move are stamped in the order of their streams' names.
+    for at in 1..states.len() {
+        if matches!(&states[at - 1..=at], [(_, to, false, _), (_, from, true, _)] if to != from) {
+            states.swap(at - 1, at);
+        }
+    }
+    states.iter().for_each(|(.., state)| rows.push(state));
     Ok(rows.done())
 }
 

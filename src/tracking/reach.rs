@@ -1,21 +1,21 @@
 //! The reach of a write. Other sites learn the constraints under which it was made, and the writer is warned if no peer
 //! takes it.
 
+use crate::catalog;
 use crate::error::{Error, Result, state};
 use crate::pg::{boundary, spi};
 use crate::replication::settings;
 use crate::state::shared;
 use crate::tracking::declarations::own_sites;
 use crate::tracking::first;
+use crate::tracking::links::{CHECK_EVERY, is_sent_to_nobody};
 use crate::tracking::table::Tracked;
-use crate::{catalog, monitoring};
 use gundb_core::health::{Code, Problem};
-use gundb_core::{Clock, quantity};
+use gundb_core::{Clock, SiteId, quantity};
 use pgrx::PgLogLevel;
-use std::time::{Duration, Instant};
-
-/// Time after which a write looks at the peers' own filters again. They come with a hello, which tells no session.
-const CHECK_EVERY: Duration = Duration::from_secs(10);
+use pgrx::pg_sys::Oid;
+use std::collections::BTreeSet;
+use std::time::Instant;
 
 const REMEDY: &str = "Add the table's stream to push here, or in gundb.grant_peer at the peer. If this site is only to \
                       read the table, take the change back by gundb.revert, and revoke the right to write.";
@@ -38,10 +38,9 @@ pub fn before_write(tracked: &Tracked) -> Result<()> {
 
 /// Returns true if other sites have the table, and the filters of all links keep this site's changes from them.
 fn is_cut_off(tracked: &Tracked) -> Result<bool> {
-    Ok(!tracked.declarations.layouts_of_others(tracked.declarations.origin)?.is_empty()
-        && catalog::keeps_contacts()?
-        && monitoring::why_unreadable(catalog::PEERS.tables)?.is_none()
-        && catalog::is_sent_to_nobody(&tracked.stream)?)
+    Ok(tracked.declarations.scoping.is_none()
+        && !tracked.declarations.layouts_of_others(tracked.declarations.origin)?.is_empty()
+        && is_sent_to_nobody(&tracked.stream)?)
 }
 
 /// Returns the problem of changes that no peer takes, and that are not reverted. `held` is the history's clock.
@@ -50,14 +49,18 @@ pub fn problem(tracked: &Tracked, held: &Clock) -> Result<Option<Problem>> {
     if !held.iter().any(|head| own.contains(&head.site)) || !is_cut_off(tracked)? {
         return Ok(None);
     }
+    let (label, count) = (catalog::quoted_table(tracked.table)?, count_unsent(tracked.stream_table()?, held, &own)?);
+    let message = format!("Table {label} has {} that no peer takes.", quantity(count, "change"));
+    Ok((count > 0).then(|| Problem::warning(Code::ChangesUnsent, message).figure("changes", count).advise(REMEDY)))
+}
+
+/// Returns the number of these sites' changes in a history that no peer is known to have, and that are not reverted.
+pub fn count_unsent(history: Oid, held: &Clock, own: &BTreeSet<SiteId>) -> Result<u64> {
     let taken = catalog::held_by_peers()?.iter().fold(Clock::new(), |taken, peer| taken.join(&peer.holds));
-    let history = tracked.stream_table()?;
     let mut count = 0;
     for head in held.iter().filter(|head| own.contains(&head.site)) {
         let after = gundb_core::Dot { seq: taken.get(head.site, head.stream, head.lane), ..head };
         count += spi::as_table_owner(history, || catalog::count_changes_after(history, &after))?;
     }
-    let (label, count) = (catalog::quoted_table(tracked.table)?, count.unsigned_abs());
-    let message = format!("Table {label} has {} that no peer takes.", quantity(count, "change"));
-    Ok((count > 0).then(|| Problem::warning(Code::ChangesUnsent, message).figure("changes", count).advise(REMEDY)))
+    Ok(count.unsigned_abs())
 }

@@ -16,6 +16,7 @@ use crate::tracking::content::{Row, is_same};
 use crate::tracking::options::{home, interleaved, series};
 use crate::tracking::partitions::hidden;
 use crate::tracking::rows::with_relation;
+use crate::tracking::scopes::{children, streams};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::versions::{self, Versions, is_mark_of_move, tid_of};
 use crate::tracking::{blank, commit_trigger, refusal, used_keys};
@@ -65,6 +66,29 @@ impl RowChange<'_> {
                 _ => Ok(()),
             }
         }
+    }
+
+    /// Makes sure that the scopes of both versions can be written. The commit is too late for an error or for DDL.
+    ///
+    /// # Safety
+    /// As for [`RowChange::note`].
+    pub unsafe fn open_scopes(&self) -> Result<()> {
+        // SAFETY: the caller's promise.
+        unsafe {
+            let first = Row::of_slot(self.trigger.tg_trigslot).in_root(self.partition);
+            let has_moved = |new: &Row| self.tracked.scope_column().is_some_and(|column| !is_same(column, &first, new));
+            let moved = (self.event == TRIGGER_EVENT_UPDATE).then(|| self.new_row()).flatten().filter(has_moved);
+            for row in [&first].into_iter().chain(&moved) {
+                let part = self.tracked.part_of(row)?;
+                // Its parent may still come.
+                if matches!(part.scope(), Some((column, None)) if column.name == catalog::SCOPE_COLUMN) {
+                    commit_trigger::queue()?;
+                } else {
+                    streams::before_write(&part).and_then(|()| commit_trigger::queue_for(&part))?;
+                }
+            }
+        }
+        Ok(())
     }
 
     unsafe fn new_row(&self) -> Option<Row> {
@@ -117,7 +141,7 @@ impl RowChange<'_> {
         }
     }
 
-    /// Raises an error if the table's options forbid the change, and notes whether it adds to a sum.
+    /// Raises an error if the table's options forbid the change. Notes whether it adds to a sum, and moves children.
     unsafe fn watch(&self, old: Option<Row>) -> Result<()> {
         let tracked = self.tracked;
         // SAFETY: both are rows of the table.
@@ -130,8 +154,8 @@ impl RowChange<'_> {
             if tracked.columns.iter().any(|column| column.is_sum && !is_same(column, &old, &new)) {
                 transaction::with(|t| t.changes.note_amount());
             }
+            children::follow(tracked, &old, &new)
         }
-        Ok(())
     }
 
     unsafe fn add(&self, tid: Tid, origin: Origin) -> Result<()> {

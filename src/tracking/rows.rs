@@ -8,12 +8,11 @@ use crate::pg::boundary::check_interrupts;
 use crate::pg::partition::{self, Partition};
 use crate::pg::rewrite;
 use crate::pg::spi;
-use crate::settings;
 use crate::state::partitions::Tid;
 use crate::tracking::begin::Snapshot;
 use crate::tracking::content::{Content, Row};
-use crate::tracking::events::Appender;
 use crate::tracking::options::home;
+use crate::tracking::scopes::appenders::Appenders;
 use crate::tracking::table::Tracked;
 use crate::tracking::versions::tid_of;
 use gundb_core::tracked::DELETED;
@@ -24,17 +23,19 @@ use std::ops::ControlFlow;
 /// Appends an event for each row that TRUNCATE is about to delete from a table or partition.
 pub fn delete_all(leaf: Oid, tracked: &Tracked) -> Result<()> {
     spi::as_table_owner(tracked.table, || {
-        let (mut content, mut appender) = (Content::of(tracked), Appender::open(tracked)?);
-        settings::with_context(|context| appender.set_context(context))?;
+        let (mut content, mut appenders) = (Content::of(tracked), Appenders::new());
         let snapshot = Snapshot::latest()?;
         // SAFETY: the snapshot is registered, and these are rows of the table.
         unsafe {
             each_in(tracked.table, leaf, snapshot.get(), |row, _| {
                 home::refuse_stranger(tracked, Some(row), None)?;
-                appender.push(RowEvent::new(DELETED, content.key(row)?, "{}".to_owned())).map(ControlFlow::Continue)
+                appenders
+                    .of_row(tracked, row)?
+                    .push(RowEvent::new(DELETED, content.key(row)?, "{}".to_owned()))
+                    .map(ControlFlow::Continue)
             })?;
         }
-        appender.flush()
+        appenders.flush()
     })
 }
 

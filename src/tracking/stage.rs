@@ -66,7 +66,7 @@ fn describe(table: Oid, stream: &str) -> Result<Joiner> {
         let (plain, descriptor) =
             (table::describe(relation, vec![stream.to_owned()], Some(Choices::default()))?, (*relation).rd_att);
         Ok(Joiner {
-            columns: plain.columns.into_iter().map(|it| (it.place, (it.name, it.type_name))).collect(),
+            columns: plain.columns.iter().map(|it| (it.place, (it.name.clone(), it.type_name.clone()))).collect(),
             dropped: (0..(*descriptor).natts as usize)
                 .filter(|at| (*attribute(descriptor, *at)).attisdropped)
                 .collect(),

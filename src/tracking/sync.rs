@@ -5,43 +5,91 @@ use crate::catalog::{self, RowEvent};
 use crate::error::Result;
 use crate::pg::scan::Visibility;
 use crate::pg::spi;
-use crate::settings;
+use crate::state::stream;
 use crate::tracking::begin::Snapshot;
 use crate::tracking::column::Column;
 use crate::tracking::content::{Before, Content, Row};
-use crate::tracking::events::Appender;
-use crate::tracking::histories::{Histories, History, with_histories};
+use crate::tracking::histories::{Histories, History, each_history, with_histories};
 use crate::tracking::partitions::placement::is_hidden;
 use crate::tracking::rows::{each, with_relation};
-use crate::tracking::table::Tracked;
+use crate::tracking::scopes::appenders::Appenders;
+use crate::tracking::table::{Part, Tracked};
 use crate::tracking::told::{ANYTHING_ELSE, ExpectedRow, told};
 use gundb_core::tracked::{DELETED, INSERTED, UPDATED};
 use pgrx::pg_sys;
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 
-/// Passes each key of the table or of its stream to `found`, with the row that the snapshot shows and with its history.
-/// Keys that are late by the active snapshot, or hidden, are left out.
+/// The histories of rows that come in any order of their parts.
+pub struct ByRow<'a> {
+    /// The histories of the table's own stream.
+    own: &'a Histories<'a>,
+    pub content: Content<'a>,
+}
+
+pub fn by_row<T>(tracked: &Tracked, at: Visibility, f: impl FnOnce(&mut ByRow) -> Result<T>) -> Result<T> {
+    with_histories(&tracked.with_part(Part::Own), at, |own| {
+        own.refuse_incomplete()?;
+        f(&mut ByRow { own, content: Content::of(tracked) })
+    })
+}
+
+impl ByRow<'_> {
+    /// Runs `f` with the stream and the content of a row's part, and with the history of its key.
+    ///
+    /// # Safety
+    /// The row is one of the table's.
+    pub unsafe fn with<T>(
+        &mut self,
+        row: &Row,
+        key: &str,
+        f: impl FnOnce(&Histories, &mut Content, &History) -> Result<T>,
+    ) -> Result<T> {
+        if !self.content.tracked.is_divided() {
+            return f(self.own, &mut self.content, &self.own.of(key)?);
+        }
+        // SAFETY: the caller's promise.
+        let part = unsafe { self.content.tracked.part_of(row)? };
+        let mut content = Content::of(&part);
+        match stream::table_by_name(part.stream_name())? {
+            Some(_) => with_histories(&part, self.own.at, |histories| f(histories, &mut content, &histories.of(key)?)),
+            None => f(self.own, &mut content, &self.own.history(Vec::new())),
+        }
+    }
+}
+
+/// Passes each key of the table or of its streams to `found`, with the row that the snapshot shows and its history.
+/// The content is that of its part. Keys that are late by the active snapshot, or hidden, are left out.
 pub fn each_key(
-    histories: &Histories,
+    tracked: &Tracked,
+    at: Visibility,
     snapshot: pg_sys::Snapshot,
-    mut found: impl FnMut(&mut Content, &str, Option<&Row>, &History) -> Result<()>,
+    mut found: impl FnMut(&Histories, &mut Content, &str, Option<&Row>, &History) -> Result<()>,
 ) -> Result<()> {
-    histories.refuse_incomplete()?;
-    let mut content = Content::of(histories.tracked);
-    let mut met = HashSet::<String>::from_iter(catalog::late_row_keys(histories.tracked.table)?);
-    // SAFETY: the relation is open, and these are its rows.
-    with_relation(histories.tracked.table, |relation| unsafe {
-        each(relation, snapshot, |row| {
-            let key = content.key(row)?;
-            if met.insert(key.clone()) { found(&mut content, &key, Some(row), &histories.of(&key)?) } else { Ok(()) }
+    let (parts, mut met) = (tracked.parts()?, BTreeMap::<Part, HashSet<String>>::new());
+    for part in &parts {
+        met.insert(part.part.clone(), catalog::late_row_keys(part.id())?.into_iter().collect());
+    }
+    by_row(tracked, at, |rows| {
+        // SAFETY: the relation is open, and these are its rows.
+        with_relation(tracked.table, |relation| unsafe {
+            each(relation, snapshot, |row| {
+                let key = rows.content.key(row)?;
+                if !met.entry(tracked.part_of(row)?.part).or_default().insert(key.clone()) {
+                    return Ok(());
+                }
+                rows.with(row, &key, |histories, content, history| found(histories, content, &key, Some(row), history))
+            })
         })
     })?;
-    histories.each(None, |key, changes| {
-        if met.contains(key) || is_hidden(histories.tracked, key)? {
-            Ok(())
-        } else {
-            found(&mut content, key, None, &histories.history(changes))
-        }
+    each_history(&parts, at, |histories| {
+        let (met, mut content) = (&met[&histories.tracked.part], Content::of(histories.tracked));
+        histories.each(None, |key, changes| {
+            if met.contains(key) || is_hidden(tracked, key)? {
+                Ok(())
+            } else {
+                found(histories, &mut content, key, None, &histories.history(changes))
+            }
+        })
     })
 }
 
@@ -57,7 +105,7 @@ pub fn write(tracked: &Tracked, anyway: &[String]) -> Result<u64> {
             false => json.or_else(|| unspoken.clone()),
         };
         let before =
-            history.row().map(|row| told(tracked, &row).into_iter().zip(&tracked.columns).map(known).collect());
+            history.row().map(|row| told(content.tracked, &row).into_iter().zip(&tracked.columns).map(known).collect());
         // SAFETY: a row of the table.
         let (kind, data) = unsafe {
             match (row, &before) {
@@ -94,17 +142,14 @@ pub fn appending_for_each_key(
     tracked: &Tracked,
     mut found: impl FnMut(&mut Content, &str, Option<&Row>, &History) -> Result<Option<RowEvent>>,
 ) -> Result<u64> {
-    let write = |histories: &Histories| {
-        let (mut appender, mut written) = (Appender::open(tracked)?, 0);
-        settings::with_context(|context| appender.set_context(context))?;
-        each_key(histories, Snapshot::latest()?.get(), |content, key, row, history| {
+    let write = || {
+        let (mut appenders, mut written) = (Appenders::new(), 0);
+        each_key(tracked, Visibility::Latest, Snapshot::latest()?.get(), |_, content, key, row, history| {
             let event = found(content, key, row, history)?;
             written += u64::from(event.is_some());
-            event.map_or(Ok(()), |event| appender.push(event))
+            event.map_or(Ok(()), |event| appenders.of(content.tracked)?.push(event))
         })?;
-        appender.flush().map(|()| written)
+        appenders.flush().map(|()| written)
     };
-    spi::as_table_owner(tracked.table, || {
-        spi::with_latest_snapshot(|| with_histories(tracked, Visibility::Latest, write))
-    })
+    spi::as_table_owner(tracked.table, || spi::with_latest_snapshot(write))
 }

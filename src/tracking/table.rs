@@ -28,12 +28,36 @@ use std::ffi::CStr;
 use std::rc::Rc;
 use std::time::Instant;
 
+/// A tracked table, or one [part](super::part) of it.
+#[derive(Clone)]
 pub struct Tracked {
+    description: Rc<Description>,
+    pub part: Part,
+}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Part {
+    Whole,
+    /// The events in the table's own stream, also if it has scopes.
+    Own,
+    /// The rows of the scope with this stream.
+    Scope(String),
+}
+
+impl core::ops::Deref for Tracked {
+    type Target = Description;
+
+    fn deref(&self) -> &Description {
+        &self.description
+    }
+}
+
+pub struct Description {
     pub table: Oid,
     pub is_partitioned: bool,
     /// Number of its positions, with those of generated and dropped columns.
     pub width: usize,
-    /// Name of the stream with the table's events.
+    /// Name of the table's own stream, which has its events unless it has scopes.
     pub stream: String,
     /// The columns that events have, in the order of jsonb's keys.
     pub columns: Vec<Column>,
@@ -61,6 +85,10 @@ pub struct Tracked {
     pub at_home: RefCell<AtHome>,
     /// The [hidden ranges](crate::tracking::partitions::hidden), read when first needed.
     pub hidden: OnceCell<Vec<HiddenRange>>,
+    /// The scopes that writes have found open, each like `last_checked`.
+    pub open_scopes: RefCell<BTreeMap<Part, (Instant, u32)>>,
+    /// The own streams of the tables that have their scopes from this one, read when first needed.
+    pub children: OnceCell<Vec<String>>,
 }
 
 pub struct HiddenRange {
@@ -76,7 +104,7 @@ pub enum AtHome {
     Keys(Box<Sequence>, Option<i64>),
 }
 
-impl Tracked {
+impl Description {
     /// Returns the options that travel, by properties.
     pub fn options(&self) -> &TableOptions {
         &self.declarations.options
@@ -184,10 +212,21 @@ impl Tracked {
         let exclusions = self.declarations.exclusions(&column.property);
         Basis { first: column.first.as_ref().map(ToString::to_string), exclusions }
     }
+}
 
-    /// Returns the table with the events.
+impl Tracked {
+    pub fn with_part(&self, part: Part) -> Tracked {
+        Tracked { description: Rc::clone(&self.description), part }
+    }
+
+    /// Returns the name of a scope's stream, and otherwise that of the table's own.
+    pub fn stream_name(&self) -> &str {
+        if let Part::Scope(name) = &self.part { name } else { &self.stream }
+    }
+
+    /// Returns the table of that stream.
     pub fn stream_table(&self) -> Result<Oid> {
-        let name = &self.stream;
+        let name = self.stream_name();
         if let Some(table) = stream::table_by_name(name)? {
             return Ok(table);
         }
@@ -400,7 +439,9 @@ pub unsafe fn describe(
             && (layouts.is_decided(property) || column.has_default && has_always_had() && varies());
         let types = current.values().filter_map(|layout| layout.types.get(property)).collect::<BTreeSet<_>>();
         column.other_types = types.into_iter().filter(|other| **other != column.type_name).cloned().collect();
-        if key.contains(place) || !choices.exclude.contains(property) {
+        let is_of_parent =
+            declarations.scoping.as_ref().is_some_and(|it| it.parent.is_some() && it.column == *property);
+        if key.contains(place) || !choices.exclude.contains(property) && !is_of_parent {
             columns.push(column);
         } else {
             excluded.push(column);
@@ -411,9 +452,10 @@ pub unsafe fn describe(
     let crdts = columns.iter().filter(|column| column.is_crdt).map(|column| column.property.clone()).collect();
     let ever_summed = declarations.ever_summed();
     let is_watched = options.has_home()
+        || declarations.scoping.is_some()
         || options.is_interleaved()
         || columns.iter().any(|column| column.is_sum || column.is_series);
-    let mut tracked = Tracked {
+    let mut tracked = Description {
         table,
         is_partitioned: partition::is_partitioned(table),
         // SAFETY: the table is open.
@@ -434,12 +476,14 @@ pub unsafe fn describe(
         interleaved: OnceCell::new(),
         at_home: RefCell::new(AtHome::None),
         hidden: OnceCell::new(),
+        open_scopes: RefCell::default(),
+        children: OnceCell::new(),
     };
-    mark_stale(&mut tracked).map(|()| tracked)
+    mark_stale(&mut tracked).map(|()| Tracked { description: Rc::new(tracked), part: Part::Whole })
 }
 
 /// Marks the columns whose rows were written under other definitions than hold now.
-fn mark_stale(tracked: &mut Tracked) -> Result<()> {
+fn mark_stale(tracked: &mut Description) -> Result<()> {
     if !catalog::notes_columns()? {
         return Ok(());
     }

@@ -18,7 +18,13 @@ pub const ANYTHING_ELSE: &str = "";
 
 /// Returns the values that a row has for the columns of this site's table.
 pub fn told(tracked: &Tracked, row: &Row) -> ExpectedRow {
+    let scope = tracked.scope();
     let value = |column: &Column| {
+        if let Some((_, text)) = scope.filter(|(scope, _)| scope.place == column.place) {
+            let quoted =
+                |text: &str| if column.scale.is_some() { text.into() } else { Json::String(text.into()).to_string() };
+            return Some(text.map_or("null".to_owned(), quoted));
+        }
         let Some(cell) = row.cells.get(column.property.as_str()) else {
             return column.first.as_ref().map(Json::to_string);
         };
@@ -55,6 +61,9 @@ pub fn own_text(json: &str) -> Option<String> {
 
 /// Returns the texts of a key's columns.
 pub fn key_texts(tracked: &Tracked, key: &str) -> Result<Vec<String>> {
+    let of_other =
+        || Error::new(state::REFUSED_ROW, format!("key \"{key}\" does not begin with \"{}/\"", tracked.stream));
+    let key = tracked.without_prefix(key).ok_or_else(of_other)?;
     if tracked.key.len() == 1 {
         return Ok(vec![key.to_owned()]);
     }

@@ -4,7 +4,7 @@
 //! write. If a trigger makes something else of a row, that is a change like any other, and becomes an event.
 
 use crate::catalog::{self, Cell, RowAccess};
-use crate::error::{Error, ErrorClass, Failure, Result, internal, state};
+use crate::error::{Error, ErrorClass, Failure, Result, state};
 use crate::log::run;
 use crate::pg::scan::Visibility;
 use crate::pg::{advisory, spi, subtransaction};
@@ -15,14 +15,19 @@ use crate::tracking::capture::{write_all, write_expecting};
 use crate::tracking::changes::Expected;
 use crate::tracking::column::Column;
 use crate::tracking::content::Content;
+use crate::tracking::content::Row;
 use crate::tracking::conversion::session_text;
 use crate::tracking::histories::{Histories, with_histories};
-use crate::tracking::table;
+use crate::tracking::part;
+use crate::tracking::scopes::streams;
+use crate::tracking::table::Tracked;
 use crate::tracking::told::{ANYTHING_ELSE, ExpectedRow, key_texts, own_text, told};
 use crate::tracking::unfinished::refuse_unfinished;
 use gundb_core::retention::{self, Final};
 use gundb_core::tracked::Patch;
 use pgrx::pg_sys;
+use pgrx::pg_sys::Datum;
+use std::collections::BTreeMap;
 use std::collections::BTreeSet;
 use uuid::Uuid;
 
@@ -49,8 +54,16 @@ pub fn reverting<T>(stream: &Stream, f: impl FnOnce() -> Result<T>) -> Result<T>
 
 /// Writes the rows of these keys as their events give them, if the stream is that of a tracked table.
 pub fn apply(stream: &Stream, keys: BTreeSet<String>) -> Result<()> {
-    let Some(table) = catalog::table_tracked_by(&stream.name)? else { return Ok(()) };
-    let tracked = table::find(table)?.ok_or_else(|| internal("a tracked table is not tracked"))?;
+    let mut parts = Vec::new();
+    for (table, keys) in part::by_table(&stream.name, keys)? {
+        parts.extend(part::find(table, &stream.name)?.map(|part| (part, keys)));
+    }
+    parts.into_iter().try_for_each(|(part, keys)| apply_to(part, stream, keys))
+}
+
+fn apply_to(tracked: Tracked, stream: &Stream, keys: BTreeSet<String>) -> Result<()> {
+    let table = tracked.table;
+    let _reverting = streams::Reverting::begin();
     refuse_unfinished(table)?;
     catalog::note_reverts(&stream.name)?;
     let access = catalog::row_access(table)?;
@@ -62,7 +75,7 @@ pub fn apply(stream: &Stream, keys: BTreeSet<String>) -> Result<()> {
         histories.refuse_incomplete()?;
         keys.into_iter().map(|key| write(histories, &access, &key).map(|row| (key, row))).collect()
     })?;
-    write_expecting(Some(&Expected { table, rows }))
+    write_expecting(Some(&Expected { part: tracked.clone(), rows }))
 }
 
 /// Writes a row as its events give it, and returns that. Columns that have the value already are left alone.
@@ -87,6 +100,9 @@ fn write(histories: &Histories, access: &RowAccess, key: &str) -> Result<Option<
             }
         }
         let history = histories.of(key)?;
+        if is_in_other_scope(tracked, row.as_ref())? {
+            return if history.row().is_none() { Ok(None) } else { Err(in_other_scope(tracked, key)) };
+        }
         let Some((told, patches)) = history.row().map(|row| told(tracked, &row)).zip(history.patches(|_| true)) else {
             return row.map_or(Ok(()), |_| access.delete(spi, &texts)).map(|()| None);
         };
@@ -103,14 +119,33 @@ fn write(histories: &Histories, access: &RowAccess, key: &str) -> Result<Option<
                 defaults.push(column.place);
             }
         }
+        let of_parent = tracked.scope().filter(|(column, _)| row.is_none() && column.name == catalog::SCOPE_COLUMN);
+        cells.extend(of_parent.map(|(column, text)| Cell { place: column.place, text: text.map(str::to_owned) }));
         match row {
             None => access.insert(spi, &cells)?,
             Some(_) if cells.is_empty() && defaults.is_empty() => {}
             Some(_) => access.update(spi, &texts, &cells, &defaults)?,
+        }
+        if tracked.scoping().is_some() && is_in_other_scope(tracked, access.lock(spi, &texts)?.as_ref())? {
+            return Err(in_other_scope(tracked, key));
         }
         // A value that only this site's default has given must become an event.
         let expected =
             |(json, column): (Option<_>, &Column)| json.or(column.needs_event.then(|| ANYTHING_ELSE.to_owned()));
         Ok(Some(told.into_iter().zip(&tracked.columns).map(expected).collect()))
     })
+}
+
+fn is_in_other_scope(tracked: &Tracked, values: Option<&BTreeMap<usize, Option<Datum>>>) -> Result<bool> {
+    let mut row = Row::of_nulls(tracked.width);
+    values.into_iter().flatten().for_each(|(place, value)| row.set(*place, *value));
+    // SAFETY: a row of the table.
+    Ok(values.is_some() && !unsafe { tracked.has_row(&row)? })
+}
+
+fn in_other_scope(tracked: &Tracked, key: &str) -> Failure {
+    let message = format!("cannot bring row \"{key}\" back in \"{}\"", tracked.stream_name());
+    Error::new(state::WRONG_STATE, message)
+        .hint("It or its parent is in another scope. Move that back by an UPDATE.")
+        .into()
 }

@@ -7,6 +7,7 @@ use crate::catalog;
 use crate::error::{Error, Result, state};
 use crate::pg::{executor, partition};
 use crate::state::transaction;
+use crate::tracking::table;
 use pgrx::pg_sys::{self, Oid};
 
 /// Returns true if a table may have changed rows that are not noted yet.
@@ -16,10 +17,19 @@ pub fn is_unfinished(table: Oid) -> Result<bool> {
     Ok(executor::is_within_write() && partition::tree(table)?.into_iter().any(is_changing))
 }
 
-/// Returns all such tables.
+/// Returns all such tables, and their children in scopes, which they may yet move.
 pub fn unfinished_tables() -> Result<Vec<Oid>> {
     let tables = if executor::is_within_write() { catalog::tracked_tables()? } else { Vec::new() };
-    tables.into_iter().filter_map(|(table, _)| is_unfinished(table).map(|is| is.then_some(table)).transpose()).collect()
+    let changing = tables.iter().filter_map(|one| is_unfinished(one.0).map(|is| is.then_some(one)).transpose());
+    let (mut next, mut found) = (changing.collect::<Result<Vec<_>>>()?, Vec::new());
+    while let Some((table, stream)) = next.pop() {
+        found.push(*table);
+        if table::find(*table)?.is_some_and(|tracked| tracked.is_divided()) {
+            let children = catalog::scoped_with("parent", stream)?;
+            next.extend(tables.iter().filter(|(child, name)| children.contains(name) && !found.contains(child)));
+        }
+    }
+    Ok(found)
 }
 
 /// Raises an error if a statement is still changing the table.

@@ -12,7 +12,7 @@ use crate::pg::spi;
 use crate::state::stream;
 use crate::tracking::declarations::{Declarations, own_sites, stream_for};
 use crate::tracking::forget::readable_key;
-use crate::tracking::histories::{Histories, with_histories};
+use crate::tracking::histories::each_history;
 use crate::tracking::pinned::Settings;
 use crate::tracking::table::{self, Tracked};
 use pgrx::pg_sys::Oid;
@@ -70,12 +70,17 @@ pub fn with_history(table: Oid) -> Result<Option<Rc<Tracked>>> {
 }
 
 /// Returns the keys that orders have forgotten, and that have no events since.
-pub fn forgotten_keys(histories: &Histories) -> Result<BTreeSet<String>> {
+pub fn forgotten_keys(tracked: &Tracked) -> Result<BTreeSet<String>> {
     let records = spi::with_latest_snapshot(|| catalog::order_records(None))?;
     let mut gone = BTreeSet::new();
-    for key in records.into_iter().filter(|one| one.dot.stream == histories.stream.id).filter_map(|one| one.key) {
-        gone.extend(histories.first_marks(&key, 1)?.is_empty().then_some(key));
-    }
+    let parts = tracked.parts_among(|| Ok(Some(records.iter().map(|one| one.dot.stream).collect())))?;
+    each_history(&parts, Visibility::Latest, |histories| {
+        for key in records.iter().filter(|one| one.dot.stream == histories.stream.id).filter_map(|one| one.key.clone())
+        {
+            gone.extend(histories.first_marks(&key, 1)?.is_empty().then_some(key));
+        }
+        Ok(())
+    })?;
     Ok(gone)
 }
 
@@ -84,7 +89,7 @@ pub fn forgotten_keys(histories: &Histories) -> Result<BTreeSet<String>> {
 pub fn refuse_forgotten_rows(tracked: &Tracked) -> Result<()> {
     let _settings = Settings::pin();
     let (mut gone, mut values) = (Vec::new(), Vec::new());
-    for key in with_histories(tracked, Visibility::Latest, forgotten_keys)? {
+    for key in forgotten_keys(tracked)? {
         if let Some(of_key) = spi::as_table_owner(tracked.table, || readable_key(tracked, &key))? {
             gone.push(key);
             values.push(of_key);

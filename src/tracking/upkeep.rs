@@ -6,19 +6,21 @@
 use crate::catalog::{self, Basis};
 use crate::error::{Error, Result, state};
 use crate::log::restore;
+use crate::pg::scan::Visibility;
 use crate::pg::{boundary, spi};
 use crate::state::place::{Standing, standing};
 use crate::state::stream;
 use crate::tracking::declare::{self, Options};
+use crate::tracking::histories::with_histories;
 use crate::tracking::partitions::reveal;
-use crate::tracking::table::{self, Tracked};
+use crate::tracking::table::{self, Part, Tracked};
 use crate::tracking::{blank, first, merge, stage};
 use gundb_core::StreamId;
 use pgrx::PgLogLevel;
 use pgrx::pg_sys::{self, Oid};
 
 /// Maximum rows that one step writes again.
-const KEYS_AT_ONCE: i64 = 1_000;
+const KEYS_AT_ONCE: usize = 1_000;
 
 /// The position of a rewrite between its steps.
 #[derive(Default, Clone)]
@@ -26,7 +28,9 @@ pub struct Rewrite {
     /// The stale columns, each with the basis that it is brought to.
     goal: Vec<(String, Basis)>,
     /// The last key that is done.
-    after: Option<String>,
+    after: Option<(Part, String)>,
+    /// The last part that is done.
+    done: Option<Part>,
 }
 
 /// The work that is left after a step.
@@ -94,18 +98,23 @@ fn adopt(tracked: &Tracked, origin: gundb_core::SiteId) -> Result<()> {
 fn rewrite_some(tracked: &Tracked, mut rewrite: Rewrite) -> Result<Left> {
     let goal = first::stale(tracked).map(|column| (column.property.clone(), tracked.basis(column))).collect();
     if rewrite.goal != goal {
-        rewrite = Rewrite { goal, after: None };
+        rewrite = Rewrite { goal, ..Rewrite::default() };
     }
     // Otherwise all rows would be listed as late.
     catalog::lock(tracked.table, pg_sys::RowExclusiveLock)?;
-    let history = tracked.stream_table()?;
-    let label = catalog::table_label(history)?;
-    let keys =
-        spi::with_latest_snapshot(|| catalog::keys_after(history, &label, rewrite.after.as_deref(), KEYS_AT_ONCE))?;
-    rewrite.after = keys.last().filter(|_| keys.len() == KEYS_AT_ONCE as usize).cloned();
-    merge::rewrite(tracked, keys, &first::properties(first::stale(tracked)))?;
-    if rewrite.after.is_some() {
-        return Ok(Left::Rewrite(rewrite));
+    let mut parts = tracked.parts()?;
+    parts.retain(|part| Some(&part.part) > rewrite.done.as_ref());
+    if let Some(part) = parts.iter().min_by_key(|part| &part.part) {
+        let after = rewrite.after.take().filter(|(of, _)| *of == part.part).map(|(_, key)| key);
+        let keys = with_histories(part, Visibility::Latest, |all| all.keys_after(after.as_deref(), KEYS_AT_ONCE))?;
+        match keys.last().filter(|_| keys.len() == KEYS_AT_ONCE) {
+            Some(last) => rewrite.after = Some((part.part.clone(), last.clone())),
+            None => rewrite.done = Some(part.part.clone()),
+        }
+        merge::rewrite(part, keys, &first::properties(first::stale(tracked)))?;
+        if rewrite.after.is_some() || parts.len() > 1 {
+            return Ok(Left::Rewrite(rewrite));
+        }
     }
     first::mark_fresh(tracked, first::stale(tracked))?;
     let names =

@@ -74,7 +74,7 @@ fn of_each_key(
         let past = AsOf::new(&view, stream, None)?;
         let contexts = contexts(stream.id);
         let noted = match wanted.is_none() && is_noted(&view) && stream.by_key.is_some() {
-            true => catalog::contested_keys(view.relation, view.number)?,
+            true => catalog::contested_keys(view.relation.into(), view.number)?,
             false => None,
         };
         // The group NULL has no notes.

@@ -57,7 +57,11 @@ pub fn summary() -> Result<Option<String>> {
         let name = match &view {
             Some(view) => Some(view.record.stream.clone()),
             None => {
-                catalog::tracked_tables()?.into_iter().find_map(|(table, name)| (table == relation).then_some(name))
+                let scopes = catalog::streams()?.into_iter().map(|stream| (stream.table, stream.name));
+                catalog::tracked_tables()?
+                    .into_iter()
+                    .chain(scopes)
+                    .find_map(|(table, name)| (table == relation).then_some(name))
             }
         };
         let Some(name) = name else { continue };

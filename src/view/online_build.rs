@@ -64,6 +64,7 @@ impl OnlineBuild {
     /// Folds everything that the stream holds now.
     pub fn fill(&mut self) -> Result<()> {
         query::refuse_before_update(&self.view.view)?;
+        catalog::refuse_if_divided(&self.view.record.stream)?;
         crate::pg::advisory::lock_contents(self.stream, pg_sys::ShareLock)?;
         let OnlineBuild { view, writes_rows, left_out, .. } = &*self;
         let mut count = 0;

@@ -14,12 +14,59 @@ use crate::tracking::merge::informed::Informed;
 use crate::tracking::merge::job::Job;
 use crate::tracking::merge::queue::Queue;
 use crate::tracking::merge::row::{Arrived, Lack};
-use crate::tracking::merge::slips;
+use crate::tracking::merge::{late, slips};
+use crate::tracking::part;
 use crate::tracking::{blank, table};
 use gundb_core::tracked::CARRIED;
 use gundb_core::{Event, Hlc, Lane, SiteId};
 use pgrx::pg_sys;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
+
+/// The new events of a stream that are one table's.
+pub struct Share {
+    prefix: String,
+    /// In each lane, the seq before the first of them, and one that none is after.
+    spans: Vec<(SiteId, Lane, u64, u64)>,
+}
+
+/// Divides what was stored in each lane after the given seq among the tracked tables.
+///
+/// # Safety
+/// `relation` is the stream's open table.
+pub unsafe fn shares(
+    relation: pg_sys::Relation,
+    stream: &Stream,
+    lanes: &[(SiteId, Lane, u64)],
+) -> Result<Vec<(pg_sys::Oid, Share)>> {
+    if let Some(table) = table::of_stream(&stream.name)? {
+        let spans = lanes.iter().map(|&(site, lane, after)| (site, lane, after, u64::MAX)).collect();
+        return Ok(vec![(table, Share { prefix: String::new(), spans })]);
+    }
+    let mut spans = BTreeMap::from_iter(catalog::scoped_in(&stream.name)?.into_iter().map(|own| (own, Vec::new())));
+    let mut strays = BTreeSet::new();
+    for &(site, lane, after) in if spans.is_empty() { &[] } else { lanes } {
+        let note = |event: &Stored| {
+            let seq = event.mark.seq;
+            match event.key.and_then(|key| spans.get_mut(key.split_once('/')?.0)) {
+                Some(all) => match all.last_mut() {
+                    Some((of, within, _, last)) if (*of, *within) == (site, lane) => *last = seq,
+                    _ => all.push((site, lane, seq - 1, seq)),
+                },
+                None => strays.extend(slips::is_of_row(event).then_some(event.id)),
+            }
+            Ok(ControlFlow::Continue(()))
+        };
+        let which = EventScan::Lane { index: stream.primary_key, site, lane, after };
+        // SAFETY: the caller's promise.
+        unsafe { scan::skim(relation, which, Visibility::Latest, Hlc::MAX, note)? };
+    }
+    slips::note_strays(stream, strays)?;
+    let share = |(own, spans): (String, _)| {
+        Ok(table::of_stream(&own)?.map(|table| (table, Share { prefix: own + "/", spans })))
+    };
+    spans.into_iter().filter(|(_, spans)| !spans.is_empty()).map(share).filter_map(Result::transpose).collect()
+}
 
 /// Brings a stream's tracked table up to date with what was stored in each lane after the given seq.
 /// `events` include all of those, if they are still in memory.
@@ -28,7 +75,7 @@ use std::ops::ControlFlow;
 /// `relation` is the stream's open table.
 pub unsafe fn bring_in(
     queue: &Queue,
-    table: pg_sys::Oid,
+    (table, share): (pg_sys::Oid, &Share),
     relation: pg_sys::Relation,
     stream: &Stream,
     lanes: &[(SiteId, Lane, u64)],
@@ -38,7 +85,7 @@ pub unsafe fn bring_in(
         return Ok(());
     }
     let each_key = |found: &mut dyn FnMut(String, Lateness, &Stored) -> Result<()>| {
-        lanes.iter().try_for_each(|&(site, lane, after)| {
+        share.spans.iter().try_for_each(|&(site, lane, after, last)| {
             let which = EventScan::Lane { index: stream.primary_key, site, lane, after };
             // SAFETY: the caller's promise.
             unsafe {
@@ -46,9 +93,9 @@ pub unsafe fn bring_in(
                     let late = Lateness::new(event.mark.hlc, event.mark.dot(stream.id));
                     event
                         .key
-                        .filter(|_| event.kind != CARRIED)
+                        .filter(|key| event.kind != CARRIED && key.starts_with(&share.prefix))
                         .map_or(Ok(()), |key| found(key.to_owned(), late, event))
-                        .map(ControlFlow::Continue)
+                        .map(if event.mark.seq < last { ControlFlow::Continue } else { ControlFlow::Break })
                 })
             }
         })
@@ -67,7 +114,7 @@ pub unsafe fn bring_in(
         })?;
         return batch::file(table, &rows);
     }
-    let Some(tracked) = table::find(table)? else { return Ok(()) };
+    let Some(tracked) = part::find(table, &stream.name)? else { return Ok(()) };
     // A blank copy gets all rows when it joins.
     if blank::awaited_site(&tracked)?.is_some() {
         return Ok(());
@@ -93,8 +140,18 @@ pub unsafe fn bring_in(
 
 /// Lists the rows of events that were taken out of a stream as late, so that they are written again.
 pub fn mark_late(stream: &str, events: &[Event]) -> Result<()> {
-    let Some(table) = table::of_stream(stream)? else { return Ok(()) };
     let why = AttemptError::new(b"55000", "its events were restamped".to_owned());
-    let late = |event: &Event| Some((event.key.clone()?, Lateness::new(event.hlc, event.dot), why.clone()));
-    batch::file(table, &events.iter().filter_map(late).collect::<Vec<_>>())
+    for (table, keys) in part::by_table(stream, events.iter().filter_map(|event| event.key.clone()))? {
+        let late = |event: &Event| {
+            Some((keys.get(event.key.as_ref()?)?.clone(), Lateness::new(event.hlc, event.dot), why.clone()))
+        };
+        batch::file(table, &events.iter().filter_map(late).collect::<Vec<_>>())?;
+    }
+    Ok(())
+}
+
+/// Runs at the end of a delivery, with a table for each part that it has written. A move between them is one commit.
+pub fn finish_moves(mut tables: Vec<pg_sys::Oid>) -> Result<()> {
+    tables.sort_by_key(|table| table.to_u32());
+    tables.chunk_by(PartialEq::eq).filter(|parts| parts.len() > 1).try_for_each(|parts| late::retry_displaced(parts[0]))
 }

@@ -9,7 +9,9 @@ use crate::pg::attempt::{AttemptError, LockTimeout, attempt};
 use crate::pg::scan::Visibility;
 use crate::state::deferred::DeferredWork;
 use crate::state::{shared, transaction};
-use crate::tracking::histories::{Histories, with_histories};
+use crate::tracking::begin::Snapshot;
+use crate::tracking::content::Content;
+use crate::tracking::histories::{Histories, each_history, with_histories};
 use crate::tracking::merge::holders::Holder;
 use crate::tracking::merge::job::Job;
 use crate::tracking::merge::made_up;
@@ -17,8 +19,10 @@ use crate::tracking::merge::queue::{self, Blocker, Obstacle, Queue};
 use crate::tracking::merge::row::{self, Lack, Outcome};
 use crate::tracking::merge::target::Triggers;
 use crate::tracking::merge::writer::{Found, Writer, with_writer};
+use crate::tracking::part;
+use crate::tracking::rows;
 use crate::tracking::sums;
-use crate::tracking::table::{self, Tracked};
+use crate::tracking::table::Tracked;
 use crate::tracking::unfinished::{are_written, is_unfinished};
 use gundb_core::Hlc;
 use gundb_core::tracked::Change;
@@ -88,13 +92,17 @@ pub fn rewrite(tracked: &Tracked, keys: Vec<String>, properties: &[String]) -> R
 }
 
 /// Writes these rows as their events give them now. `cause` is the event that they lack if they cannot be written.
-pub fn refresh(table: Oid, keys: BTreeSet<String>, cause: Option<&Event>) -> Result<()> {
+pub fn refresh(stream: &str, keys: impl IntoIterator<Item = String>, cause: Option<&Event>) -> Result<()> {
+    part::by_table(stream, keys)?.into_iter().try_for_each(|(table, keys)| refresh_table(table, stream, keys, cause))
+}
+
+fn refresh_table(table: Oid, stream: &str, keys: BTreeSet<String>, cause: Option<&Event>) -> Result<()> {
     let late = cause.map(|event| Lateness::new(event.hlc, event.dot));
     let is_locked = !keys.is_empty() && try_lock(table)?;
     if let Some(late) = late.as_ref().filter(|_| !is_locked) {
         return file(table, &keys.into_iter().map(|key| (key, late.clone(), locked("table"))).collect::<Vec<_>>());
     }
-    let Some(tracked) = table::find(table)? else { return Ok(()) };
+    let Some(tracked) = part::find(table, stream)? else { return Ok(()) };
     with_histories(&tracked, Visibility::Latest, |histories| {
         let mut batch = Batch::new(histories);
         for job in keys.into_iter().map(|key| Job { late: late.clone(), ..Job::new(key, Lack::Anything) }) {
@@ -126,7 +134,7 @@ pub fn rewrite_spoken(tracked: &Tracked, properties: &[String]) -> Result<()> {
 }
 
 fn rewrite_where(tracked: &Tracked, lack: Lack, is_wanted: impl Fn(&[Change]) -> bool) -> Result<()> {
-    with_histories(tracked, Visibility::Latest, |histories| {
+    each_history(&tracked.parts()?, Visibility::Latest, |histories| {
         let mut batch = Batch::new(histories);
         histories.each(
             None,
@@ -136,6 +144,26 @@ fn rewrite_where(tracked: &Tracked, lack: Lack, is_wanted: impl Fn(&[Change]) ->
         )?;
         batch.finish().map(drop)
     })
+}
+
+/// Deletes the rows of a part without events. The caller has locked all writers out of the table.
+pub fn remove_all(part: &Tracked) -> Result<()> {
+    let (mut keys, mut content, snapshot) = (Vec::new(), Content::of(part), Snapshot::latest()?);
+    // SAFETY: the relation is open, and these are its rows.
+    rows::with_relation(part.table, |relation| unsafe {
+        rows::each(relation, snapshot.get(), |row| {
+            part.has_row(row)?.then(|| content.key(row)).transpose().map(|it| keys.extend(it))
+        })
+    })?;
+    with_writer(part, Triggers::Replica, |writer| {
+        keys.iter().try_for_each(|key| {
+            writer.for_row(|writer| {
+                let key_row = writer.key_row(key)?;
+                if writer.find(&key_row)? == Found::Row { writer.delete() } else { Ok(()) }
+            })
+        })
+    })?;
+    are_written()
 }
 
 /// Rows on their way into a table that [`try_lock`] has locked.
@@ -245,7 +273,8 @@ impl<'a> Batch<'a> {
             return Ok(());
         }
         if shared::database()?.deferred(DeferredWork::TableRows).may_exist() {
-            let mut entries = catalog::take_late_rows(table, jobs.iter().map(|job| job.key.as_str()))?;
+            let mut entries =
+                catalog::take_late_rows(self.histories.tracked.id(), jobs.iter().map(|job| job.key.as_str()))?;
             for job in &mut jobs {
                 if let Some(late) = entries.remove(&job.key) {
                     job.add_entry(self.histories, late)?;
@@ -338,6 +367,10 @@ impl<'a> Batch<'a> {
                 let reason = "no partition takes the row; create or attach one".to_owned();
                 return self.put_off(job, AttemptError::new(state::CHECK, reason));
             }
+            Outcome::Taken => {
+                let reason = "a row of another scope has its key; delete or change one of them".to_owned();
+                return self.put_off(job, AttemptError::new(state::UNIQUE, reason));
+            }
             Outcome::Blocked(holders) => {
                 self.blocked.insert(job.key.clone(), (Job { lack: Lack::Anything, listed: None, ..job }, holders));
             }
@@ -399,7 +432,9 @@ impl<'a> Batch<'a> {
             let write = |key: &String| {
                 writer.for_row(|writer| {
                     let key_row = writer.key_row(key)?;
-                    writer.find(&key_row)?;
+                    if writer.find(&key_row)? == Found::Foreign {
+                        return Err(clash().into());
+                    }
                     let wanted = row::wanted(writer, self.histories, key, &key_row, Lack::Anything)?;
                     let row = wanted.row.ok_or_else(clash)?;
                     writer.stage(&row)?;

@@ -19,6 +19,7 @@ use crate::tracking::merge::numbers::{Numbers, Offer};
 use crate::tracking::merge::row::{self, Lack};
 use crate::tracking::merge::target::Triggers;
 use crate::tracking::merge::writer::{Found, Writer, with_writer};
+use crate::tracking::scopes::streams;
 use crate::tracking::table::Tracked;
 use crate::tracking::versions::tid_of;
 use gundb_core::Json;
@@ -81,11 +82,12 @@ fn pairs(histories: &Histories, clashes: Vec<(String, Holder)>) -> Result<Vec<Pa
     let layouts = declarations.shared_layouts();
     let own = own_sites()?;
     let mut pairs = Vec::new();
-    for (waiting, Holder { constraint, key: holder, .. }) in clashes {
+    for (waiting, Holder { constraint, key: holder, is_foreign, .. }) in clashes {
         let columns = columns(histories.tracked, constraint, None)?;
         let claim =
             |key: String| -> Result<_> { Ok((histories.of(&key)?.row().and_then(|row| row.claim(&columns)), key)) };
-        let mut claims = [claim(waiting.clone())?, claim(holder)?];
+        // Between scopes the row that is there stays, since a time can be forged, and its key is not told.
+        let mut claims = [claim(waiting.clone())?, if is_foreign { (None, String::new()) } else { claim(holder)? }];
         claims.sort();
         let declared = histories.tracked.declared_constraint(constraint)?;
         let mut authors = claims.iter().filter_map(|(claim, _)| Some(claim.as_ref()?.since.site));
@@ -140,7 +142,7 @@ fn find(histories: &Histories, blocked: &BTreeSet<String>, numbers: &mut Numbers
             writer.for_row(|writer| {
                 let key_row = writer.key_row(key)?;
                 let found = writer.find(&key_row)?;
-                places.extend((found != Found::Busy).then(|| (key, writer.old_place())));
+                places.extend(matches!(found, Found::Nothing | Found::Row).then(|| (key, writer.old_place())));
                 if found == Found::Row { writer.delete() } else { Ok(()) }
             })?;
         }
@@ -186,10 +188,15 @@ fn confirmed(
     blocked: &BTreeSet<String>,
     clashes: Vec<(String, Holder)>,
 ) -> Result<Vec<(String, Holder)>> {
-    let late = catalog::late_stamps(tracked.table, clashes.iter().map(|(_, holder)| holder.key.as_str()))?;
+    let is_hub = tracked.scoping().is_some() && streams::is_hub(tracked)?;
+    let late = catalog::late_stamps(tracked.table.into(), clashes.iter().map(|(_, holder)| holder.key.as_str()))?;
     with_writer(tracked, Triggers::None, |writer| {
         let mut confirmed = Vec::new();
         for (key, holder) in clashes {
+            if holder.is_foreign {
+                confirmed.extend((is_hub && !late.contains_key(&holder.key)).then_some((key, holder)));
+                continue;
+            }
             let mut is_unchanged = || {
                 writer.for_row(|writer| {
                     let key_row = writer.key_row(&holder.key)?;
@@ -213,13 +220,14 @@ pub fn columns(tracked: &Tracked, constraint: usize, next: Option<(usize, i64)>)
     let mut columns = tracked.value_columns().filter(|column| places.contains(&column.place)).collect::<Vec<_>>();
     columns.sort_by_key(|column| references.contains(&column.place));
     let described = |column: &Column| {
-        let is_in_key = index.key.contains(&column.place);
+        let is_scope = tracked.scope_column().is_some_and(|scope| scope.place == column.place);
+        let is_in_key = index.key.contains(&column.place) && !is_scope;
         let may_be_marked = is_in_key && !index.is_exclusion && !references.contains(&column.place);
         UniqueColumn {
             name: column.property.clone(),
             may_be_null: is_in_key && !column.is_not_null && !index.nulls_clash,
             marked_length_max: column.characters_max.filter(|_| may_be_marked),
-            next_number: next.filter(|(place, _)| *place == column.place).map(|(_, number)| number),
+            next_number: next.filter(|(place, _)| *place == column.place && !is_scope).map(|(_, number)| number),
         }
     };
     Ok(columns.into_iter().map(described).collect())

@@ -24,6 +24,8 @@ pub struct Holder {
     /// Number of the constraint.
     pub constraint: usize,
     pub key: String,
+    /// True if the row is in another scope.
+    pub is_foreign: bool,
     pub place: ItemPointerData,
     /// True if another open transaction has inserted, changed or deleted the row.
     pub is_busy: bool,

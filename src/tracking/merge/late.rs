@@ -2,15 +2,19 @@
 
 use crate::catalog;
 use crate::error::Result;
+use crate::pg::partition;
 use crate::pg::scan::Visibility;
 use crate::pg::{advisory, spi};
-use crate::tracking::histories::with_histories;
+use crate::state::deferred::DeferredWork;
+use crate::state::shared;
+use crate::tracking::histories::{each_history, with_histories};
 use crate::tracking::merge::batch::{self, Batch};
 use crate::tracking::merge::clash;
 use crate::tracking::merge::job::Job;
 use crate::tracking::merge::queue::{self, Queue};
 use crate::tracking::merge::row::Lack;
 use crate::tracking::table::{self, Tracked};
+use gundb_core::StreamId;
 use pgrx::pg_sys::{self, Oid};
 use std::collections::BTreeSet;
 
@@ -23,29 +27,50 @@ pub fn retry_due(table: Oid) -> Result<()> {
         return Ok(());
     }
     let Some(tracked) = table::find(table)? else { return catalog::delete_late_rows(Some(table)) };
-    // SAFETY: conditional, so it never waits.
-    if !unsafe { pg_sys::ConditionalLockRelationOid(tracked.stream_table()?, pg_sys::RowExclusiveLock as i32) } {
-        return Ok(());
-    }
     let origin = tracked.declarations.origin;
     let is_apart = origin.is_none() || tracked.declarations.origins().any(|other| Some(other) != origin);
-    write(&tracked, catalog::due_row_keys(table, is_apart)?)
+    for part in late_parts(&tracked)? {
+        if partition::try_lock(part.stream_table()?, pg_sys::RowExclusiveLock) {
+            write(&part, catalog::due_row_keys(part.id(), is_apart)?)?;
+        }
+    }
+    Ok(())
+}
+
+/// Tries the rows again that have met those of another scope, so that a move is whole when its delivery commits.
+pub fn retry_displaced(table: Oid) -> Result<()> {
+    if !shared::database()?.deferred(DeferredWork::TableRows).may_exist() || !batch::try_lock(table)? {
+        return Ok(());
+    }
+    let Some(tracked) = table::find(table)? else { return Ok(()) };
+    each_history(&late_parts(&tracked)?, Visibility::Latest, |histories| {
+        let (mut batch, keys) = (Batch::new(histories), catalog::due_row_keys(histories.tracked.id(), true)?);
+        keys.into_iter().try_for_each(|key| batch.add(Job::new(key, Lack::Listed)))?;
+        batch.finish().map(drop)
+    })
+}
+
+fn late_parts(tracked: &Tracked) -> Result<Vec<Tracked>> {
+    if tracked.is_divided() {
+        // Such entries are made without a look at the table, while that is locked.
+        catalog::delete_late_rows_in(StreamId::of_name(&tracked.stream))?;
+    }
+    tracked.parts_among(|| catalog::late_streams(tracked.table).map(Some))
 }
 
 /// Tries all late rows of a table, and returns how many are no longer late. The transaction has no changes of the table
 /// that are not events yet.
 pub fn retry(table: Oid) -> Result<usize> {
-    let late = || spi::with_latest_snapshot(|| catalog::late_row_keys(table));
-    if late()?.is_empty() {
+    let late = |part| spi::with_latest_snapshot(|| catalog::late_row_keys(part));
+    if late(table.into())?.is_empty() {
         return Ok(0);
     }
     catalog::lock(table, pg_sys::RowExclusiveLock)?;
     advisory::lock_rows(table, pg_sys::ExclusiveLock)?;
     let Some(tracked) = table::find(table)? else { return Ok(0) };
-    let keys = late()?;
-    let before = keys.len();
-    write(&tracked, keys)?;
-    Ok(before.saturating_sub(late()?.len()))
+    let before = late(table.into())?.len();
+    late_parts(&tracked)?.iter().try_for_each(|part| write(part, late(part.id())?))?;
+    Ok(before.saturating_sub(late(table.into())?.len()))
 }
 
 fn write(tracked: &Tracked, keys: Vec<String>) -> Result<()> {

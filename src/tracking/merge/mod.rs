@@ -35,10 +35,10 @@ mod slips;
 mod target;
 mod writer;
 
-pub use arrival::{bring_in, mark_late};
-pub use batch::{fill, refresh, rewrite, rewrite_all, rewrite_spoken};
+pub use arrival::{bring_in, finish_moves, mark_late, shares};
+pub use batch::{fill, refresh, remove_all, rewrite, rewrite_all, rewrite_spoken};
 pub use clash::columns as unique_columns;
 pub use input::Input;
-pub use late::{retry, retry_due};
+pub use late::{retry, retry_displaced, retry_due};
 pub use queue::write_tables;
 pub use writer::table_being_written;

@@ -88,6 +88,8 @@ pub enum Outcome {
     Busy,
     /// No partition takes the row.
     Unplaced,
+    /// Another scope has a row with the key.
+    Taken,
     /// Other rows have unique values that this one wants.
     Blocked(Vec<Holder>),
 }
@@ -102,11 +104,13 @@ pub fn write(
 ) -> Result<Outcome> {
     let key_row = writer.key_row(key)?;
     if !matches!(writer.placement, Placement::In(_)) {
-        return without_partition(histories, key, writer.placement);
+        return without_row(histories, key, (writer.placement == Placement::Nowhere).then_some(Outcome::Unplaced));
     }
     let found = writer.find(&key_row)?;
-    if found == Found::Busy {
-        return Ok(Outcome::Busy);
+    match found {
+        Found::Busy => return Ok(Outcome::Busy),
+        Found::Foreign => return without_row(histories, key, Some(Outcome::Taken)),
+        Found::Nothing | Found::Row => {}
     }
     let is_informed = |arrived: &Arrived| {
         arrived.informed.as_ref().zip(writer.old_writer()).is_some_and(|(informed, by)| informed.knows_version(by))
@@ -162,14 +166,14 @@ pub fn write(
 }
 
 /// Returns the outcome for a key whose row the table cannot show. Its conflicts are listed all the same.
-fn without_partition(histories: &Histories, key: &str, placement: Placement) -> Result<Outcome> {
+fn without_row(histories: &Histories, key: &str, late: Option<Outcome>) -> Result<Outcome> {
     let changes = histories.changes(key)?;
     let is_long = changes.len() >= LONG_HISTORY;
     let is_contested = histories.are_contested(None, changes.iter());
     let apart = apart_in(histories, &changes);
-    let is_late = placement == Placement::Nowhere && histories.history(changes).row().is_some();
+    let late = late.filter(|_| histories.history(changes).row().is_some());
     histories.check()?;
-    Ok(if is_late { Outcome::Unplaced } else { Outcome::Written { is_long, apart, is_contested, is_made_up: false } })
+    Ok(late.unwrap_or(Outcome::Written { is_long, apart, is_contested, is_made_up: false }))
 }
 
 /// Returns the row that a key should have, made of the one that the writer has found.
@@ -275,7 +279,9 @@ fn of_history(
 /// Returns the row that the writer has found, with the values of these properties.
 fn with_values(writer: &mut Writer, key_row: &Row, values: &[(String, Json)]) -> Result<Row> {
     let (tracked, mut row) = (writer.tracked, writer.old.as_ref().unwrap_or(key_row).clone());
-    for (property, json) in values {
+    for (property, json) in
+        values.iter().filter(|(it, _)| tracked.scoping().is_none_or(|scoping| scoping.column != *it))
+    {
         let at = tracked.columns.iter().position(|column| column.property == *property);
         if let Some(at) = at.filter(|at| !tracked.key.contains(at)) {
             row.set(tracked.columns[at].place, writer.input.value(at, json)?);
@@ -289,8 +295,12 @@ pub fn patched(writer: &mut Writer, key_row: &Row, patches: &Patches) -> Result<
     let tracked = writer.tracked;
     let mut row = writer.old.as_ref().unwrap_or(key_row).clone();
     let mut lacks = if writer.old.is_some() { vec![false; row.nulls.len()] } else { row.nulls.clone() };
+    // The row has the scope of its stream, whatever the events say.
+    let scope = tracked.scope_column().map(|column| column.place).inspect(|place| lacks[*place] = false);
     for (at, column) in tracked.columns.iter().enumerate().filter(|(at, _)| !tracked.key.contains(at)) {
-        let Some(patch) = patches.get(column.property.as_str()) else { continue };
+        let Some(patch) = patches.get(column.property.as_str()).filter(|_| Some(column.place) != scope) else {
+            continue;
+        };
         // SAFETY: a value of the column.
         let mut present = || unsafe { writer.content.parsed(at, row.value(column)) };
         let value = match patch {

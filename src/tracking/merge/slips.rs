@@ -3,6 +3,7 @@
 use crate::catalog;
 use crate::error::Result;
 use crate::pg::scan::{EventScan, Stored};
+use crate::state::stream::Stream;
 use crate::tracking::declarations::own_sites;
 use crate::tracking::histories::{Histories, change};
 use gundb_core::forget::NO_SALT;
@@ -10,6 +11,7 @@ use gundb_core::tracked::{Action, ignored_part};
 use gundb_core::view::ignored::Ignored;
 use gundb_core::{Lane, SiteId};
 use std::collections::{BTreeMap, BTreeSet};
+use uuid::Uuid;
 
 /// Checks the events after these seqs, of the sites that do not track the table.
 pub fn note(histories: &Histories, lanes: &[(SiteId, Lane, u64)]) -> Result<()> {
@@ -27,19 +29,35 @@ pub fn note(histories: &Histories, lanes: &[(SiteId, Lane, u64)]) -> Result<()> 
     }
     for (part, ids) in found {
         let message = format!("table {} ignores {part}", catalog::quoted_table(tracked.table)?);
-        catalog::note_ignored(tracked.table, &[Ignored { message, ids, is_new: true }], |_| Ok(false))?;
+        let relation = if tracked.scoping().is_some() { histories.stream.table } else { tracked.table };
+        catalog::note_ignored(relation, &[Ignored { message, ids, is_new: true }], |_| Ok(false))?;
     }
     Ok(())
 }
 
+/// Records events of a scope that are no table's.
+pub fn note_strays(stream: &Stream, ids: BTreeSet<Uuid>) -> Result<()> {
+    if ids.is_empty() {
+        return Ok(());
+    }
+    let message = format!("{} ignores an event, since its key is not TABLE/KEY for a table of that group", stream.name);
+    catalog::note_ignored(stream.table, &[Ignored { message, ids, is_new: true }], |_| Ok(false)).map(drop)
+}
+
+/// Forgotten events have lost their content, and gundb's own are no changes of rows.
+pub fn is_of_row(event: &Stored) -> bool {
+    event.salt != NO_SALT && !event.kind.starts_with("gundb.")
+}
+
 fn slip(histories: &Histories, event: &Stored) -> Result<Option<String>> {
-    // Forgotten events have lost their content, and gundb's own are no changes of rows.
-    if event.salt == NO_SALT || event.kind.starts_with("gundb.") {
+    let tracked = histories.tracked;
+    let own_key = event.key.and_then(|key| tracked.without_prefix(key));
+    if !is_of_row(event) || own_key.is_none() && tracked.scoping().is_some() {
         return Ok(None);
     }
-    let (tracked, change) = (histories.tracked, change(event));
+    let change = change(event);
     let key: Vec<_> = tracked.key.iter().map(|at| tracked.columns[*at].property.clone()).collect();
-    let part = ignored_part(&change, event.key, &key, |name| tracked.declarations.knows(name));
+    let part = ignored_part(&change, own_key, &key, |name| tracked.declarations.knows(name));
     let Some(key) = event.key.filter(|_| part.is_none() && matches!(change.action, Action::Update(_) | Action::Delete))
     else {
         return Ok(part);

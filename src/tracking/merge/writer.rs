@@ -64,6 +64,8 @@ pub enum Found {
     Nothing,
     /// The row, which is locked now.
     Row,
+    /// A row of another scope, which stays as it is.
+    Foreign,
     /// Another transaction has locked the row, or is inserting it.
     Busy,
 }
@@ -226,6 +228,8 @@ impl<'a> Writer<'a> {
         if spelt != key {
             return Err(Error::new(state::REFUSED_ROW, format!("the table spells key \"{key}\" as \"{spelt}\"")).into());
         }
+        // SAFETY: as above.
+        unsafe { self.tracked.set_scope(&mut row)? };
         if self.tracked.is_partitioned {
             self.route(&row)?;
         }
@@ -246,6 +250,11 @@ impl<'a> Writer<'a> {
         };
         self.busy = busy;
         let is_locked = busy.is_none() && self.lock(place, pg_sys::LockTupleMode::LockTupleNoKeyExclusive)?;
+        // SAFETY: a row of the table.
+        if is_locked && !self.old.as_ref().map_or(Ok(true), |old| unsafe { self.tracked.has_row(old) })? {
+            self.old = None;
+            return Ok(Found::Foreign);
+        }
         Ok(if is_locked { Found::Row } else { Found::Busy })
     }
 
@@ -379,7 +388,8 @@ impl<'a> Writer<'a> {
                     let (other, place) = (target.row(target.other_slot), (*target.other_slot).tts_tid);
                     if !self.content.has_same_key(&new, &other) {
                         self.busy = self.busy.or_else(|| is_busy.then(|| Busy::of(target.other_slot, None)));
-                        found.push(Holder { constraint, key: self.content.key(&other)?, place, is_busy });
+                        let (key, is_foreign) = (self.content.key(&other)?, !self.tracked.has_row(&other)?);
+                        found.push(Holder { constraint, key, is_foreign, place, is_busy });
                     }
                     Ok(())
                 })?;

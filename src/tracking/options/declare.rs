@@ -7,6 +7,7 @@ use crate::sql_function;
 use crate::state::transaction;
 use crate::tracking::options::definitions::{self, Declared, SCHEMA_OPTIONS, TABLE_OPTIONS};
 use crate::tracking::options::{follow, home, ranges, rules, series};
+use crate::tracking::scopes::{self, choice::Choice};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::unfinished::refuse_unfinished;
 use crate::tracking::{capture, first, followers, keys, refusal, upkeep};
@@ -20,6 +21,7 @@ sql_function! {
         let Some(tracked) = table::find(table)? else { return Ok(call.null()) };
         let check = catalog::may_own(table)?.then(|| catalog::rule_queries(table, true)).transpose()?;
         let options = TableOptions { check: check.filter(|all| !all.is_empty()), ..present(&tracked) };
+        let options = options.or(&Choice::of(&tracked)?.options());
         ret::jsonb(&serde_json::to_string(&options).map_err(|why| internal(why.to_string()))?)
     }
 }
@@ -122,6 +124,7 @@ pub fn set(table: Oid, schema: &str, wanted: &TableOptions) -> Result<()> {
     if let Some(name) = new_history_name(&tracked, wanted)? {
         catalog::rename_history(tracked.stream_table()?, &name)?;
     }
+    scopes::declare::refuse_unfit(&tracked)?;
     follow::follow(&tracked)?;
     if tracked.options().is_interleaved() {
         keys::maintain(&*first::reread(&tracked)?, keys::Turn::Migration)?;

@@ -46,7 +46,8 @@ pub fn confirm(tracked: &Tracked) -> Result<()> {
 }
 
 /// Returns the sites that share a table, in the order in which they have joined.
-pub fn members(Tracked { declarations, .. }: &Tracked) -> Vec<SiteId> {
+pub fn members(tracked: &Tracked) -> Vec<SiteId> {
+    let declarations = &tracked.declarations;
     let joined = declarations.layouts(declarations.origin).map(|(site, _)| *site);
     let copies = declarations.confirmations.keys().copied().filter(|site| !declarations.is_apart(site));
     let mut seen = BTreeSet::new();

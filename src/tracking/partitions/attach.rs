@@ -9,17 +9,20 @@ use crate::catalog;
 use crate::error::{Error, Result, state};
 use crate::pg::advisory;
 use crate::pg::partition::{self, Partition};
+use crate::pg::scan::Visibility;
 use crate::settings;
 use crate::state::changes::{First, Origin};
 use crate::state::partitions::Tid;
 use crate::state::transaction;
 use crate::tracking::begin::Snapshot;
 use crate::tracking::content::Content;
-use crate::tracking::events::Appender;
-use crate::tracking::histories::Histories;
+use crate::tracking::histories::each_history;
 use crate::tracking::join::Joiner;
 use crate::tracking::partitions::placement::{self, Placement};
 use crate::tracking::partitions::{hidden, reveal};
+use crate::tracking::scopes::appenders::Appenders;
+use crate::tracking::scopes::children::Family;
+use crate::tracking::sync::{ByRow, by_row};
 use crate::tracking::table::Tracked;
 use crate::tracking::unfinished::{next_command, refuse_unfinished};
 use crate::tracking::versions::Versions;
@@ -51,23 +54,28 @@ pub fn join(tracked: &Tracked, table: Oid) -> Result<()> {
         let range = hidden::condition(tracked, &hidden::range_of(tracked, table)?)?;
         overlapping.extend(hidden::ranges(tracked)?.iter().filter(|one| one.condition.may_overlap(&range)));
     }
-    reveal::with_present_histories(tracked, |histories| {
-        let late = if histories.is_incomplete()? { Vec::new() } else { catalog::late_row_keys(tracked.table)? };
+    reveal::as_of_now(tracked, || {
+        let late = if reveal::awaits_cut(tracked)? { Vec::new() } else { catalog::late_streams(tracked.table)? };
         if !has_rows && late.is_empty() && overlapping.is_empty() {
             return Ok(());
         }
         let changed = changed_keys(tracked)?;
         if has_rows {
-            give_rows(histories, table, &numbers, &changed)?;
+            by_row(tracked, Visibility::Latest, |rows| give_rows(rows, table, &numbers, &changed))?;
         }
         let is_wanted = |key: &str, leaf| leaves.contains(&leaf) && !changed.contains(key);
-        merge::fill(histories, |write| {
-            late.iter().try_for_each(|key| match placement::of_key(tracked, key)? {
-                Placement::In(leaf) if is_wanted(key, leaf) => write(key),
-                _ => Ok(()),
+        let late = if late.is_empty() { Vec::new() } else { tracked.parts_among(|| Ok(Some(late)))? };
+        each_history(&late, Visibility::Latest, |histories| {
+            merge::fill(histories, |write| {
+                catalog::late_row_keys(histories.tracked.id())?.iter().try_for_each(|key| {
+                    match placement::of_key(tracked, key)? {
+                        Placement::In(leaf) if is_wanted(key, leaf) => write(key),
+                        _ => Ok(()),
+                    }
+                })
             })
         })?;
-        reveal::ranges(histories, &overlapping, is_wanted)
+        reveal::ranges(tracked, &overlapping, is_wanted)
     })?;
     let command = next_command();
     transaction::with(|t| numbers.iter().for_each(|number| t.changes.partitions.set_joined_before(*number, command)));
@@ -105,15 +113,12 @@ fn changed_keys(tracked: &Tracked) -> Result<HashSet<String>> {
 
 /// Appends events for the rows that the history does not know, and fails if others differ from it. Rows whose keys are
 /// `changed` are only noted, so that the commit compares them with the rows that they replace.
-fn give_rows(histories: &Histories, table: Oid, numbers: &[u16], changed: &HashSet<String>) -> Result<()> {
-    histories.refuse_incomplete()?;
-    let tracked = histories.tracked;
+fn give_rows(all: &mut ByRow, table: Oid, numbers: &[u16], changed: &HashSet<String>) -> Result<()> {
+    let tracked = all.content.tracked;
     let label = catalog::quoted_table(table)?;
-    let forgotten = untracked::forgotten_keys(histories)?;
+    let forgotten = untracked::forgotten_keys(tracked)?;
     let mut joiner = Joiner::new(tracked, &[])?;
-    let mut content = Content::of(tracked);
-    let mut appender = Appender::open(tracked)?;
-    settings::with_context(|context| appender.set_context(context))?;
+    let (mut appenders, family) = (Appenders::new(), Family::of(tracked)?);
     for &number in numbers {
         let leaf = transaction::with(|t| t.changes.partitions.table(number));
         let default_level = Partition::of(leaf)?.default_level;
@@ -121,7 +126,8 @@ fn give_rows(histories: &Histories, table: Oid, numbers: &[u16], changed: &HashS
         unsafe {
             rows::each_in(tracked.table, leaf, Snapshot::latest()?.get(), |row, tid| {
                 default_level.map_or(Ok(()), |level| hidden::refuse_row(tracked, row, level))?;
-                let key = content.key(row)?;
+                let key = all.content.key(row)?;
+                family.iter().try_for_each(|family| family.refuse_stray(row, &label))?;
                 if changed.contains(&key) {
                     let note = First { tid: Tid { partition: number, ..tid }, origin: Origin::Attached };
                     settings::with_context(|context| {
@@ -129,8 +135,10 @@ fn give_rows(histories: &Histories, table: Oid, numbers: &[u16], changed: &HashS
                     });
                 } else if forgotten.contains(&key) {
                     return Err(has_forgotten_row(&label, &key).into());
-                } else if let Some(event) = joiner.meet(&mut content, &key, row, &histories.of(&key)?)? {
-                    appender.push(event)?;
+                } else if let Some(event) =
+                    all.with(row, &key, |_, content, history| joiner.meet(content, &key, row, history))?
+                {
+                    appenders.of_row(tracked, row)?.push(event)?;
                 }
                 Ok(ControlFlow::Continue(()))
             })?;
@@ -138,7 +146,7 @@ fn give_rows(histories: &Histories, table: Oid, numbers: &[u16], changed: &HashS
     }
     joiner.refuse_partition(&label)?;
     joiner.warn_of_closed_history()?;
-    appender.flush()
+    appenders.flush()
 }
 
 fn has_forgotten_row(label: &str, key: &str) -> Error {

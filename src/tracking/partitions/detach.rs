@@ -62,9 +62,7 @@ pub fn end_if_empty(tracked: &Tracked, table: Oid, range: &PartitionRange) -> Re
     note_emptied(tracked, range);
     advisory::lock_rows(tracked.table, pg_sys::ExclusiveLock)?;
     let own = Vec::from_iter(hidden::ranges(tracked)?.iter().filter(|one| one.range == *range));
-    reveal::with_present_histories(tracked, |histories| {
-        if histories.is_incomplete()? { Ok(()) } else { reveal::ranges(histories, &own, |_, _| false) }
-    })
+    if reveal::awaits_cut(tracked)? { Ok(()) } else { reveal::ranges(tracked, &own, |_, _| false) }
 }
 
 /// Tells the step that this transaction is making, if any.

@@ -15,10 +15,10 @@ use crate::state::step::NamedRange;
 use crate::tracking::begin::Snapshot;
 use crate::tracking::capture::write_all;
 use crate::tracking::content::{Content, Row};
-use crate::tracking::histories::{Histories, with_histories};
+use crate::tracking::histories::{Histories, each_history, with_histories};
 use crate::tracking::partitions::hidden;
 use crate::tracking::partitions::placement::{self, Placement};
-use crate::tracking::table::{self, HiddenRange, Tracked};
+use crate::tracking::table::{self, HiddenRange, Part, Tracked};
 use crate::tracking::unfinished::are_written;
 use crate::tracking::{first, merge, rows};
 use pgrx::pg_sys::{self, Oid};
@@ -27,14 +27,13 @@ use std::ops::ControlFlow;
 
 /// Writes the rows of these ranges that are no longer hidden, if `is_wanted` says so for their key and partition. Those
 /// without a partition become late.
-pub fn ranges(histories: &Histories, ranges: &[&HiddenRange], is_wanted: impl Fn(&str, Oid) -> bool) -> Result<()> {
+pub fn ranges(tracked: &Tracked, ranges: &[&HiddenRange], is_wanted: impl Fn(&str, Oid) -> bool) -> Result<()> {
     if ranges.is_empty() {
         return Ok(());
     }
-    histories.refuse_incomplete()?;
-    let tracked = histories.tracked;
     let mut hides_rows = vec![false; ranges.len()];
-    merge::fill(histories, |write| {
+    let mut fill = |histories: &Histories, write: &mut dyn FnMut(&str) -> Result<()>| {
+        histories.refuse_incomplete()?;
         histories.each(None, |key, changes| {
             let locate = |row: &Row, placement| Ok((numbers_with(ranges, row)?, placement));
             match placement::with_key(tracked, key, locate)?.filter(|(numbers, _)| !numbers.is_empty()) {
@@ -47,6 +46,9 @@ pub fn ranges(histories: &Histories, ranges: &[&HiddenRange], is_wanted: impl Fn
             }
             Ok(())
         })
+    };
+    as_of_now(tracked, || {
+        each_history(&tracked.parts()?, Visibility::Latest, |all| merge::fill(all, |write| fill(all, write)))
     })?;
     let mut ended = ranges.iter().zip(hides_rows).filter(|(_, hides_rows)| !hides_rows);
     ended.try_for_each(|(one, _)| hidden::set(tracked, &one.range, false))
@@ -59,7 +61,7 @@ pub fn without_partition(named: &NamedRange) -> Result<()> {
     advisory::lock_rows(before.table, pg_sys::ExclusiveLock)?;
     let ended = Vec::from_iter(hidden::ranges(&before)?.iter().filter(|one| one.range.bounds == named.bounds));
     ended.iter().try_for_each(|one| hidden::set(&before, &one.range, false))?;
-    with_present_histories(&*first::reread(&before)?, |histories| ranges(histories, &ended, |_, _| true))?;
+    ranges(&*first::reread(&before)?, &ended, |_, _| true)?;
     are_written()
 }
 
@@ -81,7 +83,7 @@ pub fn after_pause(tracked: &Tracked) -> Result<()> {
     if all.is_empty() {
         return Ok(());
     }
-    with_present_histories(tracked, |histories| {
+    as_of_now(tracked, || {
         let mut content = Content::of(tracked);
         let mut present = HashSet::new();
         for leaf in partition::leaves(tracked.table)? {
@@ -97,7 +99,7 @@ pub fn after_pause(tracked: &Tracked) -> Result<()> {
                 })?;
             }
         }
-        ranges(histories, &all, |key, _| !present.contains(key))
+        ranges(tracked, &all, |key, _| !present.contains(key))
     })
 }
 
@@ -120,11 +122,16 @@ pub fn after_restore(tracked: &Tracked) -> Result<()> {
     advisory::lock_rows(tracked.table, pg_sys::ExclusiveLock)?;
     let (tables, all) = (reattached(tracked)?, Vec::from_iter(hidden::ranges(tracked)?));
     tables.iter().try_for_each(|table| catalog::note_attached(*table, &tracked.stream))?;
-    with_present_histories(tracked, |histories| ranges(histories, &all, |_, leaf| tables.contains(&leaf)))?;
+    ranges(tracked, &all, |_, leaf| tables.contains(&leaf))?;
     are_written()
 }
 
-/// Runs `f` as the table's owner, with its history as of now.
-pub fn with_present_histories(tracked: &Tracked, f: impl FnOnce(&Histories) -> Result<()>) -> Result<()> {
-    spi::as_table_owner(tracked.table, || spi::with_latest_snapshot(|| with_histories(tracked, Visibility::Latest, f)))
+/// Runs `f` as the table's owner, with a new snapshot.
+pub fn as_of_now(tracked: &Tracked, f: impl FnOnce() -> Result<()>) -> Result<()> {
+    spi::as_table_owner(tracked.table, || spi::with_latest_snapshot(f))
+}
+
+/// Returns true if a table's rows are not known, since it waits for a cut.
+pub fn awaits_cut(tracked: &Tracked) -> Result<bool> {
+    with_histories(&tracked.with_part(Part::Own), Visibility::Latest, |own| own.is_incomplete())
 }

@@ -17,6 +17,7 @@ use crate::tracking::schema::outcome::{Outcome, Plan, Refusal};
 use crate::tracking::schema::parents::Parents;
 use crate::tracking::schema::request::{Request, parse_options};
 use crate::tracking::schema::rules::{self, Rules};
+use crate::tracking::schema::scope_plan::ScopePlan;
 use crate::tracking::schema::surprises;
 use crate::tracking::table;
 use gundb_core::quantity;
@@ -69,7 +70,7 @@ sql_function! {
 }
 
 fn track_schema(arguments: &Arguments) -> Result<Vec<Attempt>> {
-    let Arguments { schema, dry_run, .. } = *arguments;
+    let Arguments { schema, mut dry_run, .. } = *arguments;
     let tables = catalog::tables_of_schema(schema)?;
     arguments.refuse_unknown_tables(&tables)?;
     await_histories(tables.iter().filter(|table| arguments.concerns(table)))?;
@@ -78,15 +79,21 @@ fn track_schema(arguments: &Arguments) -> Result<Vec<Attempt>> {
     }
     let mut rules = Rules::read(schema)?;
     rules.choose(arguments.skip.clone(), arguments.tables.is_none(), arguments.begins, &tables)?;
+    let is_named = |table: &SchemaTable| arguments.tables.is_some() && arguments.concerns(table);
+    let scopes = ScopePlan::make(schema, &tables, is_named, &rules, &arguments.options, &arguments.each)?;
+    let is_held_up = scopes.is_first && scopes.has_doubts();
+    dry_run |= is_held_up;
     if !dry_run {
         rules.declare()?;
     }
-    let each = declare::for_each_table(schema, &arguments.each, dry_run)?;
+    let each = declare::for_each_table(schema, &scopes.each, dry_run)?;
     let mut forecast = Forecast::new(&tables);
     let (mut budget, parents) = (LockBudget::default(), Parents::read(schema)?);
     let (mut attempts, mut differing) = (BTreeMap::new(), Vec::new());
     let mut last_notice = Instant::now();
-    for (done, at) in parents.order(&tables).into_iter().enumerate() {
+    let mut order = parents.order(&tables);
+    order.sort_by_key(|at| scopes.depth(&tables[*at]));
+    for (done, at) in order.into_iter().enumerate() {
         if last_notice.elapsed() >= BETWEEN_NOTICES {
             boundary::notice(format!("schema {schema}: {done} of {} tables done", tables.len()))?;
             last_notice = Instant::now();
@@ -94,10 +101,16 @@ fn track_schema(arguments: &Arguments) -> Result<Vec<Attempt>> {
         // The result says what the notices of each table would.
         let _quiet = GucGuard::new(c"client_min_messages", c"warning");
         let table = &tables[at];
-        let Some(request) = arguments.request_for(table, &each, &rules)? else { continue };
+        let request = arguments.request_for(table, &each, &rules)?;
+        let refusal = scopes.refusal(table);
+        let Some(request) = request.or((is_held_up && refusal.is_some()).then(Request::default)) else { continue };
+        let request = Request { scopes: scopes.choice(table), ..request };
         let plan = Plan::of(table, &request, &rules)?;
         let differing_parent = parents.of(table.oid).iter().find(|parent| differing.contains(*parent));
-        let outcome = match (plan.predict()?, differing_parent) {
+        let outcome = match (refusal.map_or_else(|| plan.predict(), |it| Ok(Outcome::Refused(it)))?, differing_parent) {
+            (Outcome::Tracked | Outcome::Joined, _) if is_held_up && !arguments.dry_run => Outcome::Waits(
+                "nothing is tracked until the scopes of all tables are settled; then call again".to_owned(),
+            ),
             (predicted, _) if dry_run => predicted,
             (Outcome::Joined, Some(&parent)) => Outcome::Refused(Refusal::for_parent(parent)?),
             (Outcome::Tracked | Outcome::Joined, _) if !budget.take()? => Outcome::Waits(
@@ -109,18 +122,19 @@ fn track_schema(arguments: &Arguments) -> Result<Vec<Attempt>> {
             differing.push(table.oid);
         }
         let forecast = match outcome {
-            Outcome::Tracked | Outcome::Joined | Outcome::Already | Outcome::Waits(_) if dry_run => {
+            Outcome::Tracked | Outcome::Joined | Outcome::Already | Outcome::Waits(_) if arguments.dry_run => {
                 forecast.of_table(table, &*plan.described()?, &request.options)?
             }
             _ => Vec::new(),
         };
         attempts.insert(at, Attempt { table: table.oid, request, outcome, forecast });
     }
+    scopes.warn_of_wide_links()?;
     let attempts: Vec<Attempt> = attempts.into_values().collect();
     if !dry_run {
         hand_to_worker(&attempts)?;
         ranges::maintain_all()?;
-    } else if arguments.tables.is_none() {
+    } else if arguments.dry_run && arguments.tables.is_none() {
         forecast.warn(schema, &each, &rules)?;
     }
     Ok(attempts)
@@ -210,7 +224,7 @@ impl<'a> Arguments<'a> {
             let own = |name: &str| columns.iter().any(|column| column.name == name).then(|| name.to_owned());
             options = options.with_each(&self.each.clone().or(&inherited).with_columns(own), &present);
         }
-        Ok(Some(Request { options, theirs: self.theirs, is_named: self.tables.is_some() }))
+        Ok(Some(Request { options, theirs: self.theirs, is_named: self.tables.is_some(), scopes: None }))
     }
 }
 

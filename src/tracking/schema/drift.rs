@@ -144,7 +144,7 @@ fn missing_tables(schema: &str, rules: &Rules, known: &Known, found: &mut Vec<Pr
 
 /// Adds the columns that other sites have and this site has never had.
 fn missing_columns(tracked: &Tracked, found: &mut Vec<Problem>) -> Result<()> {
-    let Tracked { declarations, properties, .. } = tracked;
+    let (declarations, properties) = (&tracked.declarations, &tracked.properties);
     let excluded = declarations.choices().exclude;
     // A column of the same name was replaced at the other site, which has a warning of its own.
     let is_known = |name: &String, property: &String| {
@@ -172,9 +172,12 @@ fn writes_to_dropped_columns(tracked: &Tracked, found: &mut Vec<Problem>) -> Res
         for (site, layout) in tracked.declarations.layouts_of_others(tracked.declarations.origin)? {
             let Some((name, _)) = layout.columns.iter().find(|(_, other)| *other == property) else { continue };
             let Some(seen) = catalog::seen_when_dropped(&tracked.stream, property)? else { break };
-            let stream_table = tracked.stream_table()?;
-            let held = with_stream(stream_table, |_, stream| clock_of(stream, Visibility::Snapshot))?;
-            if catalog::has_written(stream_table, &site, property, &held, &seen)? {
+            let has_written = |part: &Tracked| {
+                let (history, prefix) = (part.stream_table()?, part.with_prefix(String::new()));
+                let held = with_stream(history, |_, stream| clock_of(stream, Visibility::Snapshot))?.of_site(site);
+                Result::Ok(!held.is_empty() && catalog::has_written(history, &prefix, &site, property, &held, &seen)?)
+            };
+            if tracked.parts()?.iter().try_fold(false, |has, part| Result::Ok(has || has_written(part)?))? {
                 let (label, site) = (catalog::quoted_table(tracked.table)?, catalog::name_of_site(&site)?);
                 let message =
                     format!("Column \"{name}\" of {label} was dropped here, but {site} has written to it since.");

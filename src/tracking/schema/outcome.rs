@@ -229,7 +229,7 @@ impl<'a> Plan<'a> {
 }
 
 fn tracking_of(tracked: Option<&Tracked>, stream: &str) -> Result<Tracking> {
-    if let Some(Tracked { declarations, .. }) = tracked {
+    if let Some(declarations) = tracked.map(|tracked| &tracked.declarations) {
         let is_apart = declarations.origins().next().is_some_and(|first| Some(first) != declarations.origin);
         return Ok(if is_apart { Tracking::Apart } else { Tracking::Member });
     }

@@ -2,6 +2,7 @@
 
 use crate::error::{Error, Result, internal, state};
 use crate::tracking::declare::Options;
+use crate::tracking::scopes::choice::Choice;
 use crate::tracking::table::Tracked;
 use gundb_core::tracked::options::TableOptions;
 use serde::{Deserialize, Serialize};
@@ -14,6 +15,8 @@ pub struct Request {
     pub theirs: bool,
     /// True if the argument `tables` has named the table, which is then neither skipped nor local.
     pub is_named: bool,
+    /// None in a schema without scopes, and at a site that only joins tables.
+    pub scopes: Option<Choice>,
 }
 
 /// Parses the argument `options`.
@@ -50,6 +53,7 @@ impl Request {
             clash: *clash,
             theirs: self.theirs,
             only_join,
+            scopes: self.scopes.as_ref(),
         }
     }
 

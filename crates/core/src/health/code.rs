@@ -106,6 +106,8 @@ codes! {
     TableMissing = "table_missing", "Tables that other sites share are missing";
     TableChoicesDiffer = "table_choices_differ", "Sites sum or exclude different columns of a table";
     ChangesUnsent = "changes_unsent", "No peer takes the changes of a table";
+    ScopeNotSent = "scope_not_sent", "No peer sends a scope that this site holds";
+    ScopesBypassed = "scopes_bypassed", "A site writes a table without its scopes";
     ColumnMissing = "column_missing", "A table lacks columns that another site has";
     ColumnSwapped = "column_swapped", "A name stands for different columns at two sites";
     ColumnReplaced = "column_replaced", "A column was replaced at another site";

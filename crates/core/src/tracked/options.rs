@@ -50,6 +50,35 @@ pub enum Home {
     },
 }
 
+/// The column whose text is a row's scope.
+#[derive(Serialize, Deserialize, Debug, Clone, PartialEq, Eq)]
+#[serde(untagged, expecting = "scope must be a column's name or false")]
+pub enum Scope {
+    /// Always false: the table goes to all sites.
+    None(bool),
+    /// The column's name.
+    Column(String),
+}
+
+/// One column, or several.
+#[derive(Serialize, Deserialize, Debug, Clone, PartialEq, Eq)]
+#[serde(untagged, expecting = "by must be a column's name or a list of them")]
+#[allow(missing_docs, reason = "the names say it")]
+pub enum Columns {
+    One(String),
+    Several(Vec<String>),
+}
+
+impl Columns {
+    /// Returns the names in their order.
+    pub fn names(&self) -> &[String] {
+        match self {
+            Columns::One(name) => std::slice::from_ref(name),
+            Columns::Several(names) => names,
+        }
+    }
+}
+
 macro_rules! options {
     ($($(#[$doc:meta])* $name:ident: $kind:ty,)*) => {
         /// The options of one table, or of [each](EACH_TABLE). None leaves an option as it is.
@@ -106,6 +135,14 @@ options! {
     check: BTreeMap<String, String>,
     /// Name of the history's table, with `%` for that of the stream.
     history: String,
+    /// The column that divides the table's history into scopes.
+    scope: Scope,
+    /// The first half of the names of those scopes' streams.
+    group: String,
+    /// The table from whose rows this one's have their scopes.
+    parent: String,
+    /// The columns that refer to that table.
+    by: Columns,
 }
 
 impl TableOptions {
@@ -124,6 +161,8 @@ impl TableOptions {
 
     fn objection(&self, is_for_each: bool) -> Option<&'static str> {
         let has_own = self.stream.is_some() || self.check.is_some();
+        let is_child = self.parent.is_some() || self.by.is_some();
+        let is_no_group = |group: &String| group.contains('/') || group.parse::<crate::StreamName>().is_err();
         let lacks_name = |history: &String| history.is_empty() || is_for_each && !history.contains('%');
         let faults = [
             (self.sites.is_some_and(|sites| !(2..=1_000).contains(&sites)), "sites must be between 2 and 1000"),
@@ -135,6 +174,10 @@ impl TableOptions {
             (self.home == Some(Home::Nowhere(true)), "home must be a site's name, {\"by\": column} or false"),
             (listed(&self.tied).iter().any(|group| group.len() < 2), "each group of tied needs two columns"),
             (listed(&self.unique).iter().any(Vec::is_empty), "each group of unique needs a column"),
+            (self.scope == Some(Scope::None(true)), "scope must be a column's name or false"),
+            (self.group.as_ref().is_some_and(is_no_group), "group must be a valid name of a stream, without /"),
+            (is_for_each && is_child, "parent and by are options of single tables"),
+            (is_child && (self.scope.is_some() || self.group.is_some()), "a child has its parent's scope and group"),
         ];
         faults.into_iter().find_map(|(applies, why)| applies.then_some(why))
     }
@@ -177,8 +220,8 @@ impl TableOptions {
     /// Returns the options that travel in a definition of their own.
     #[must_use]
     pub fn travelling(self) -> TableOptions {
-        let (sum, exclude, clash, stream, sequence, check, history) = Default::default();
-        TableOptions { sum, exclude, clash, stream, sequence, check, history, ..self }
+        let (sum, exclude, clash, stream, sequence, check, history, scope, group, parent, by) = Default::default();
+        TableOptions { sum, exclude, clash, stream, sequence, check, history, scope, group, parent, by, ..self }
     }
 
     /// Returns the options that hold when these follow earlier ones.

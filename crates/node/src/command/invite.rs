@@ -32,6 +32,9 @@ pub struct Invite {
     /// Streams that the device may get [default: as before, or all]
     #[arg(long, value_delimiter = ',')]
     pull: Option<Vec<String>>,
+    /// Scopes that the device may get and send, beside all streams without a scope
+    #[arg(long, value_delimiter = ',', value_name = "VALUES", value_parser = parse_scope, conflicts_with_all = ["push", "pull"])]
+    scope: Vec<String>,
     /// Accept only the device's own events from it, or those of any site [default: as before, or own]
     #[arg(long, value_parser = ["any", "own"])]
     accept: Option<String>,
@@ -55,8 +58,19 @@ pub struct Invite {
     qr: bool,
 }
 
+/// A pattern would grant more than it seems to.
+fn parse_scope(value: &str) -> std::result::Result<String, &'static str> {
+    let is_valid = !value.is_empty() && !value.contains(['/', '*']);
+    is_valid.then(|| value.to_owned()).ok_or("give a value of the scope column, without / or *")
+}
+
 impl Invite {
     pub fn run(mut self, context: &mut Context) -> Result<()> {
+        if !self.scope.is_empty() {
+            let scopes = self.scope.iter().map(|value| format!("*/{value}"));
+            self.pull = Some(["*", "!*/*"].map(str::to_owned).into_iter().chain(scopes).collect());
+            self.push = self.pull.clone();
+        }
         if self.schema {
             schema::publish(context, &table::connect(context)?, &self.schema_skip)?;
             self.pull.iter_mut().for_each(|patterns| patterns.push(SCHEMA_STREAM.to_owned()));

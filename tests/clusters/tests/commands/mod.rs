@@ -10,6 +10,7 @@ mod following;
 mod kept;
 mod postgres;
 mod retention;
+mod scopes;
 mod script;
 mod silence;
 mod sites;

@@ -1,0 +1,15 @@
+-- ====================================================================================================================
+-- gundb: the scopes of tracked tables
+-- ====================================================================================================================
+
+CREATE FUNCTION gundb.scope_states() RETURNS TABLE (stream text, tables text[], events bigint, sent_to text[], taken_from text[])
+    LANGUAGE c STABLE PARALLEL UNSAFE ROWS 10 AS 'MODULE_PATHNAME', 'gundb_scope_states';
+COMMENT ON FUNCTION gundb.scope_states() IS 'Returns the rows of gundb.scope.';
+
+CREATE VIEW gundb.scope AS SELECT * FROM gundb.scope_states();
+COMMENT ON VIEW gundb.scope IS 'The scopes that this site holds. Each is a stream with its rows of several tracked tables.';
+COMMENT ON COLUMN gundb.scope.stream IS 'Name of the stream: the group, a slash, and the value of the scope column.';
+COMMENT ON COLUMN gundb.scope.tables IS 'The tables of its group.';
+COMMENT ON COLUMN gundb.scope.events IS 'Number of its events.';
+COMMENT ON COLUMN gundb.scope.sent_to IS 'The peers that get it.';
+COMMENT ON COLUMN gundb.scope.taken_from IS 'The peers that may write it.';

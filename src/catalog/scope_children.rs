@@ -1,0 +1,156 @@
+//! The children of tables with scopes: their column, their triggers and their parents.
+
+use crate::catalog::tracked_schemas::select;
+use crate::catalog::{rows_label, table_label};
+use crate::error::Result;
+use crate::pg::spi::{self, Arg, Mode, arg, as_table_owner};
+use pgrx::pg_sys::Oid;
+
+/// The column in which a child has its parent's scope.
+pub const SCOPE_COLUMN: &str = "gundb_scope";
+/// The trigger that sets it. It fires after those of the application, which may change the parent.
+pub const SCOPE_TRIGGER: &str = "zz_gundb_scope";
+
+pub fn add_scope_column(child: Oid) -> Result<()> {
+    let statement = "SELECT FROM pg_attribute WHERE attrelid = $1 AND attname = $2";
+    if !select(statement, &[arg::oid(child), arg::text(SCOPE_COLUMN)], |_| Some(()))?.is_empty() {
+        return Ok(());
+    }
+    as_table_owner(child, || change(&[format!("ALTER TABLE {} ADD {SCOPE_COLUMN} text", table_label(child)?)]))
+}
+
+pub fn create_scope_triggers(child: Oid) -> Result<()> {
+    if has_scope_triggers(child)? {
+        return Ok(());
+    }
+    let label = table_label(child)?;
+    let statements = [
+        format!(
+            "CREATE TRIGGER {SCOPE_TRIGGER} BEFORE INSERT OR UPDATE ON {label} FOR EACH ROW EXECUTE FUNCTION gundb.track()"
+        ),
+        format!(
+            "CREATE CONSTRAINT TRIGGER gundb_scope_later AFTER INSERT OR UPDATE ON {label} INITIALLY DEFERRED
+                 FOR EACH ROW WHEN (NEW.{SCOPE_COLUMN} IS NULL) EXECUTE FUNCTION gundb.track()"
+        ),
+        format!("ALTER TABLE {label} ENABLE ALWAYS TRIGGER {SCOPE_TRIGGER}, ENABLE ALWAYS TRIGGER gundb_scope_later"),
+    ];
+    as_table_owner(child, || change(&statements))
+}
+
+pub(super) fn drop_scope_triggers(table: Oid) -> Result<()> {
+    let label = table_label(table)?;
+    let drop = |name| format!("DROP TRIGGER {name} ON {label}");
+    if has_scope_triggers(table)? { change(&[SCOPE_TRIGGER, "gundb_scope_later"].map(drop)) } else { Ok(()) }
+}
+
+fn has_scope_triggers(table: Oid) -> Result<bool> {
+    let statement = "SELECT FROM pg_trigger WHERE tgrelid = $1 AND tgname = $2";
+    Ok(!select(statement, &[arg::oid(table), arg::text(SCOPE_TRIGGER)], |_| Some(()))?.is_empty())
+}
+
+/// The columns by which a table refers to another.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Reference {
+    pub parent: Oid,
+    pub by: Vec<String>,
+    pub to: Vec<String>,
+}
+
+/// Returns the foreign keys of a table and of its partitions to other tables, each once.
+pub fn references_of(table: Oid) -> Result<Vec<Reference>> {
+    let statement = "
+        SELECT DISTINCT k.confrelid, array_agg(c.attname::text ORDER BY u.place), array_agg(p.attname::text ORDER BY u.place)
+          FROM pg_constraint k CROSS JOIN unnest(k.conkey, k.confkey) WITH ORDINALITY u (child, parent, place)
+          JOIN pg_attribute c ON c.attrelid = k.conrelid AND c.attnum = u.child
+          JOIN pg_attribute p ON p.attrelid = k.confrelid AND p.attnum = u.parent
+         WHERE k.contype = 'f' AND k.conparentid = 0 AND k.confrelid <> $1
+           AND k.conrelid IN (SELECT $1 UNION SELECT relid FROM pg_partition_tree($1))
+         GROUP BY k.oid, k.confrelid ORDER BY 2";
+    select(statement, &[arg::oid(table)], |row| {
+        Some(Reference { parent: row.oid(1)?, by: row.text_array(2)?, to: row.text_array(3)? })
+    })
+}
+
+/// A child and its parent, with quoted names.
+pub struct Kinship {
+    pub child: Oid,
+    pub parent: Oid,
+    /// The parent's scope column.
+    pub scope: String,
+    /// Each referring column, with the one that it refers to.
+    pub pairs: Vec<(String, String)>,
+}
+
+/// Values of a [`Kinship`]'s columns, each with the name of its type.
+pub type Typed<'a> = Vec<(&'a str, Arg)>;
+
+impl Kinship {
+    /// Returns the scope of a parent, if that exists. With `locks`, it cannot move until the transaction ends.
+    pub fn scope_of_parent(&self, values: Typed, locks: bool) -> Result<Option<Option<String>>> {
+        let (query, args) = self.parent_query(values)?;
+        let read = |spi: &spi::Spi| {
+            let run = |query: &str| {
+                Result::Ok(spi.run(query, &args, Mode::Latest, 1)?.first().map(|it| (it.text(1), it.bool(2))))
+            };
+            // Such a lock is granted on a version that another transaction has replaced meanwhile.
+            match locks.then(|| run(&format!("{query} FOR KEY SHARE"))).transpose()? {
+                Some(own @ (None | Some((_, Some(true))))) => Ok(own),
+                _ => run(&query),
+            }
+        };
+        Ok(as_table_owner(self.parent, || spi::connect(read))?.map(|(scope, _)| scope))
+    }
+
+    /// Waits for the transactions that are giving a parent children, and keeps further ones out.
+    pub fn lock_parent(&self, values: Typed) -> Result<()> {
+        let (query, args) = self.parent_query(values)?;
+        run_as_owner(self.parent, &format!("{query} FOR UPDATE"), &args)
+    }
+
+    /// Updates the children that a parent has in a scope, so that their trigger reads the parent again.
+    pub fn touch_children(&self, values: Typed, scope: Option<&str>) -> Result<()> {
+        let (condition, mut args) = condition(self.pairs.iter().map(|(by, _)| by), values);
+        args.push(arg::text_or_null(scope));
+        let statement = format!(
+            "UPDATE {} SET {SCOPE_COLUMN} = {SCOPE_COLUMN} WHERE {condition} AND {SCOPE_COLUMN} IS NOT DISTINCT FROM ${}",
+            rows_label(self.child)?,
+            args.len()
+        );
+        run_as_owner(self.child, &statement, &args)
+    }
+
+    /// Gives all children the scopes of their parents.
+    pub fn fill(&self) -> Result<()> {
+        let Kinship { scope, pairs, .. } = self;
+        let joined = Vec::from_iter(pairs.iter().map(|(by, to)| format!("c.{by} = p.{to}"))).join(" AND ");
+        let statement = format!(
+            "UPDATE {} c SET {SCOPE_COLUMN} = p.{scope}::text FROM {} p
+              WHERE {joined} AND c.{SCOPE_COLUMN} IS DISTINCT FROM p.{scope}::text COLLATE \"C\"",
+            rows_label(self.child)?,
+            rows_label(self.parent)?
+        );
+        run_as_owner(self.child, &statement, &[])
+    }
+
+    fn parent_query(&self, values: Typed) -> Result<(String, Vec<Arg>)> {
+        let (condition, args) = condition(self.pairs.iter().map(|(_, to)| to), values);
+        let is_own = "xmin = pg_current_xact_id_if_assigned()::xid";
+        Ok((format!("SELECT {}::text, {is_own} FROM {} WHERE {condition}", self.scope, rows_label(self.parent)?), args))
+    }
+}
+
+/// Plans are kept by their text, so that has the types.
+fn condition<'a>(columns: impl Iterator<Item = &'a String>, values: Typed) -> (String, Vec<Arg>) {
+    let tests =
+        columns.zip(values).zip(1..).map(|((column, (kind, arg)), at)| (format!("{column} = ${at}::{kind}"), arg));
+    let (tests, args): (Vec<_>, _) = tests.unzip();
+    (tests.join(" AND "), args)
+}
+
+fn run_as_owner(table: Oid, statement: &str, args: &[Arg]) -> Result<()> {
+    as_table_owner(table, || spi::connect(|spi| spi.run(statement, args, Mode::Latest, 0).map(drop)))
+}
+
+fn change(statements: &[String]) -> Result<()> {
+    spi::connect(|spi| statements.iter().try_for_each(|statement| spi.run_once(statement, Mode::Write).map(drop)))
+}

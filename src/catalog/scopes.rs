@@ -1,0 +1,68 @@
+//! Scopes: their declarations, and the tables of their streams.
+
+use crate::catalog::scope_names::{SCOPED, group_of};
+use crate::catalog::tracked_definitions::read;
+use crate::error::{Error, Result, state};
+use crate::pg::spi::{Arg, arg};
+use gundb_core::StreamId;
+use pgrx::pg_sys::{self, Oid};
+use std::collections::BTreeSet;
+
+/// Type of the definition that gives a table scopes.
+pub const TABLE_SCOPED: &str = "TableScoped";
+
+/// A tracked table, or only one of its scopes.
+#[derive(Clone, Copy)]
+pub struct PartId {
+    pub table: Oid,
+    pub scope: Option<StreamId>,
+}
+
+impl From<Oid> for PartId {
+    fn from(table: Oid) -> PartId {
+        PartId { table, scope: None }
+    }
+}
+
+impl PartId {
+    pub(super) fn scope_arg(self) -> Arg {
+        self.scope.map_or(arg::of(pg_sys::UUIDOID, None), |scope| arg::uuid(scope.0.as_bytes()))
+    }
+}
+
+/// Returns the own streams of the tables whose declarations have a member with this text.
+pub fn scoped_with(member: &str, text: &str) -> Result<Vec<String>> {
+    let statement = format!("SELECT DISTINCT key FROM ({SCOPED}) s WHERE data->>$1 = $2 ORDER BY 1");
+    read(&statement, &[member, text].map(arg::text), |row| row.text(1))
+}
+
+/// Returns the own streams of the tables that have parts in a stream; none if it is no scope.
+pub fn scoped_in(stream: &str) -> Result<Vec<String>> {
+    group_of(stream).map_or(Ok(Vec::new()), |group| scoped_with("group", group))
+}
+
+/// Returns the tables of the scopes in whose groups this site tracks a table.
+pub fn scope_tables() -> Result<Vec<Oid>> {
+    let streams = super::current_streams()?;
+    let mut groups = BTreeSet::from_iter(streams.iter().filter_map(|one| group_of(&one.name)));
+    if !groups.is_empty() {
+        let tracked = BTreeSet::from_iter(super::tracked_tables()?.into_iter().map(|(_, stream)| stream));
+        let statement = format!("SELECT key, data->>'group' FROM ({SCOPED}) s");
+        let declared = read(&statement, &[], |row| tracked.get(&row.text(1)?).and(row.text(2)))?;
+        groups.retain(|group| declared.iter().any(|other| other == group));
+    }
+    Ok(streams
+        .iter()
+        .filter(|one| group_of(&one.name).is_some_and(|it| groups.contains(it)))
+        .map(|one| one.table)
+        .collect())
+}
+
+/// Raises an error for the own stream of a table with scopes, whose readers would miss all changes.
+pub fn refuse_if_divided(stream: &str) -> Result<()> {
+    let statement = format!("SELECT data->>'group' FROM ({SCOPED}) s WHERE key = $1");
+    let Some(group) = read(&statement, &[arg::text(stream)], |row| row.text(1))?.pop() else { return Ok(()) };
+    Err(Error::new(state::WRONG_OBJECT, format!("stream \"{stream}\" gets no events, since its table has scopes"))
+        .hint(format!("Read a stream \"{group}/VALUE\", in which the table's keys begin with \"{stream}/\"."))
+        .into())
+}

@@ -1,0 +1,159 @@
+//! Keeps a child's column `gundb_scope` at the scope of its parent.
+//!
+//! Must hold: a child moves only by a statement of this site. Arriving events move no children, since each child's move
+//! has events of its own. A child without a parent stays where it is.
+//!
+//! Unsafe: trigger data, rows.
+
+use crate::apply::in_replica_mode;
+use crate::catalog::{self, Kinship, Typed, quote_identifier};
+use crate::error::{Error, Result, state};
+use crate::log::restore;
+use crate::pg::call::ret;
+use crate::pg::spi::arg;
+use crate::tracking::column::Column;
+use crate::tracking::content::{Row, is_same};
+use crate::tracking::declarations::Scoping;
+use crate::tracking::forget::tracked_by;
+use crate::tracking::options::home;
+use crate::tracking::table::{self, Tracked};
+use pgrx::pg_sys::{self, Datum, Oid};
+use std::rc::Rc;
+
+/// A child with its parent, both of which have all columns of the declaration.
+pub struct Family<'a> {
+    child: &'a Tracked,
+    parent: Rc<Tracked>,
+    by: &'a [(String, String)],
+    pub kinship: Kinship,
+}
+
+impl<'a> Family<'a> {
+    /// Returns None for a table that is no child.
+    pub fn of(child: &'a Tracked) -> Result<Option<Family<'a>>> {
+        let Some(Scoping { parent: Some(name), by, .. }) = child.scoping() else { return Ok(None) };
+        let unfit = |why: &str| {
+            let message =
+                format!("table {} has its scopes from \"{name}\", {why}", catalog::quoted_table(child.table)?);
+            Err(Error::new(state::WRONG_STATE, message).into())
+        };
+        let Some(parent) = tracked_by(name)? else { return unfit("which must be tracked first") };
+        let quoted = |column: Option<&Column>| column.map(|column| quote_identifier(&column.name));
+        let pairs = by.iter().map(|(by, to)| quoted(child.column(by)).zip(quoted(parent.column(to))));
+        let Some((scope, pairs)) = quoted(parent.scope_column()).zip(pairs.collect()) else {
+            return unfit("and needs the columns that lead there");
+        };
+        let kinship = Kinship { child: child.table, parent: parent.table, scope, pairs };
+        Ok(Some(Family { child, parent, by, kinship }))
+    }
+
+    /// Raises an error if a row that comes with a partition lacks the scope of its parent.
+    ///
+    /// # Safety
+    /// The row is one of the child's.
+    pub unsafe fn refuse_stray(&self, row: &Row, partition: &str) -> Result<()> {
+        // SAFETY: the caller's promise.
+        let is_unset = unsafe { self.child.scope_of(row)? }.is_none();
+        if !is_unset || self.kinship.scope_of_parent(values(self.referring(), row), true)?.flatten().is_none() {
+            return Ok(());
+        }
+        let message = format!("table {partition} has a row without the scope of its parent");
+        Err(Error::new(state::CHECK, message).hint("Fill its column gundb_scope, or insert the rows instead.").into())
+    }
+
+    fn referring(&self) -> impl Iterator<Item = &Column> {
+        self.by.iter().filter_map(|(by, _)| self.child.column(by))
+    }
+
+    fn referred(&self) -> impl Iterator<Item = &Column> {
+        self.by.iter().filter_map(|(_, to)| self.parent.column(to))
+    }
+
+    /// The application has not changed these rows, so neither its triggers nor their homes have a say.
+    fn touch_children(&self, values: Typed, scope: Option<&str>) -> Result<()> {
+        let _away = home::away();
+        in_replica_mode(Oid::INVALID, || self.kinship.touch_children(values, scope))
+    }
+}
+
+fn values<'a>(columns: impl Iterator<Item = &'a Column>, row: &Row) -> Typed<'a> {
+    columns.map(|column| (column.type_name.as_str(), arg::of(column.base.0, row.value(column)))).collect()
+}
+
+/// Returns the children of a table that are tracked here.
+pub fn of(parent: &Tracked) -> Result<Vec<Rc<Tracked>>> {
+    let names = match parent.children.get() {
+        Some(known) => known,
+        None => catalog::scoped_with("parent", &parent.stream).map(|all| parent.children.get_or_init(|| all))?,
+    };
+    names.iter().filter_map(|name| tracked_by(name).transpose()).collect()
+}
+
+/// Returns the row that a child's statement is about to write, with its parent's scope.
+///
+/// # Safety
+/// The data of a row trigger before an INSERT or UPDATE.
+pub unsafe fn with_scope(trigger: &pg_sys::TriggerData) -> Result<pg_sys::HeapTuple> {
+    let (old, new, tuple) = written(trigger);
+    if restore::is_open() {
+        return Ok(tuple);
+    }
+    // SAFETY: the caller's promise. The scope column is a text.
+    unsafe {
+        let (child, partition) = table::of_trigger(trigger)?;
+        let Some((family, column)) = Family::of(&child)?.zip(child.scope_column()) else { return Ok(tuple) };
+        let row = |slot| Row::of_slot(slot).in_root(partition.as_deref());
+        let (old, new) = (old.map(row), row(new));
+        // A parent that moves finds the children that it has had before.
+        let is_new = old.as_ref().is_none_or(|old| !family.referring().all(|column| is_same(column, old, &new)));
+        let scope = match family.kinship.scope_of_parent(values(family.referring(), &new), is_new)? {
+            Some(of_parent) => of_parent,
+            None => child.scope_of(old.as_ref().unwrap_or(&new))?,
+        };
+        let mut number = partition.as_ref().map_or(column.place, |partition| partition.place(column.place)) as i32 + 1;
+        let (mut value, mut is_null) = (scope.as_deref().map_or(Datum::null(), ret::text), scope.is_none());
+        let descriptor = (*trigger.tg_relation).rd_att;
+        Ok(pg_sys::heap_modify_tuple_by_cols(tuple, descriptor, 1, &raw mut number, &raw mut value, &raw mut is_null))
+    }
+}
+
+/// Reads the parent of a child without a scope again, since it may have come later in the transaction.
+///
+/// # Safety
+/// The data of a row trigger after an INSERT or UPDATE.
+pub unsafe fn before_commit(trigger: &pg_sys::TriggerData) -> Result<()> {
+    // SAFETY: the caller's promise.
+    let ((child, partition), row) = unsafe { (table::of_trigger(trigger)?, Row::of_slot(written(trigger).1)) };
+    let (row, Some(family)) = (row.in_root(partition.as_deref()), Family::of(&child)?) else { return Ok(()) };
+    let scope = family.kinship.scope_of_parent(values(family.referring(), &row), true)?.flatten();
+    scope.map_or(Ok(()), |_| family.touch_children(values(family.referring(), &row), None))
+}
+
+/// Moves the children of a row, if its scope has changed.
+///
+/// # Safety
+/// Both are rows of the table.
+pub unsafe fn follow(parent: &Tracked, old: &Row, new: &Row) -> Result<()> {
+    // SAFETY: the caller's promise.
+    if parent.scope_column().is_none_or(|column| unsafe { is_same(column, old, new) }) {
+        return Ok(());
+    }
+    // SAFETY: as above.
+    let scope = unsafe { parent.scope_of(old)? };
+    for child in of(parent)? {
+        let Some(family) = Family::of(&child)? else { continue };
+        family.kinship.lock_parent(values(family.referred(), new))?;
+        family.touch_children(values(family.referred(), new), scope.as_deref())?;
+    }
+    Ok(())
+}
+
+type Slot = *mut pg_sys::TupleTableSlot;
+
+/// Returns the old version of a row if it has one, and the new one as a slot and as a tuple.
+fn written(trigger: &pg_sys::TriggerData) -> (Option<Slot>, Slot, pg_sys::HeapTuple) {
+    match trigger.tg_event & pg_sys::TRIGGER_EVENT_OPMASK {
+        pg_sys::TRIGGER_EVENT_UPDATE => (Some(trigger.tg_trigslot), trigger.tg_newslot, trigger.tg_newtuple),
+        _ => (None, trigger.tg_trigslot, trigger.tg_trigtuple),
+    }
+}

@@ -1,0 +1,181 @@
+//! A hub with two shops, each of which has joined with its own scope.
+
+use super::Store;
+use super::world::has;
+use crate::retention::SETTINGS;
+use crate::scripted::until;
+use crate::trust::{dump, until_says};
+use gundb_clusters::sites::url;
+use gundb_clusters::{Cluster, Postgres, Session};
+
+const SCHEMA: &str = "
+    SELECT gundb.set_site_name('hub');
+    CREATE ROLE app LOGIN; GRANT ALL ON SCHEMA public TO app; SELECT gundb.grant_admin('app');
+    SET ROLE app;
+    CREATE TABLE product (id serial PRIMARY KEY);
+    CREATE TABLE sale (id text PRIMARY KEY, shop text, code text UNIQUE, total int NOT NULL DEFAULT 0);
+    CREATE TABLE line (id text PRIMARY KEY, sale text REFERENCES sale ON DELETE CASCADE);
+    INSERT INTO sale VALUES ('n', 'north', NULL, 1), ('secret', 'south', 'secret code', 1);
+    INSERT INTO line VALUES ('n', 'n'), ('secret line', 'secret');
+    RESET ROLE";
+const SCOPES: &str = r#"SELECT gundb.track_schema(strict => true,
+    options => '{"*": {"scope": "shop"}, "product": {"scope": false}, "sale": {"sum": ["total"]}}')"#;
+const SALES: &str = "SELECT concat('[', string_agg(concat_ws(':', id, shop, total), ' ' ORDER BY id), ']') FROM sale";
+const LINES: &str = "SELECT concat('[', string_agg(concat_ws(':', id, gundb_scope), ' ' ORDER BY id), ']') FROM line";
+const CONFLICTS: &str = "SELECT concat_ws(' ', kind, stream, key) FROM gundb.conflict";
+const PROBLEMS: &str = "SELECT message FROM gundb.check_health('tables')";
+
+struct Firm {
+    server: Cluster,
+    hub: Session,
+}
+
+impl Firm {
+    async fn new(tracking: &str) -> Firm {
+        let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+        let hub = server.database("hub").await;
+        hub.run(SCHEMA).await;
+        hub.run(&format!("SET LOCAL ROLE app; {tracking}")).await;
+        Firm { server, hub }
+    }
+
+    fn at(&self, name: &str) -> Store {
+        Store { at: url(self.server.home(), "postgres", name) }
+    }
+
+    fn invite(&self, name: &str, scopes: &str) -> String {
+        let address = self.at("hub").at.replace("postgres@", "");
+        self.at("hub").says(&["invite", name, "--schema", "--scope", scopes, "--address", &address]).trim().to_owned()
+    }
+
+    async fn shop(&self, name: &str, scopes: &str) -> Session {
+        self.hub.run(&format!("CREATE DATABASE {name} TEMPLATE template0")).await;
+        has(self.at(name).says(&["join", &self.invite(name, scopes), "--owner", "app", "--follow"]), "3 of 3");
+        let shop = self.server.connect(name).await;
+        until(&shop, "SELECT gundb.sync_now('hub')").await;
+        shop
+    }
+}
+
+async fn cut(shop: &Session) {
+    shop.run("SELECT gundb.pause_peer('hub')").await;
+    until(shop, "SELECT bool_or(state = 'paused') FROM gundb.peer_status").await;
+}
+
+async fn heal(shop: &Session) {
+    shop.run("SELECT gundb.resume_peer('hub')").await;
+    until(shop, "SELECT gundb.sync_now('hub')").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn shop_gets_and_writes_only_its_rows() {
+    let firm = Firm::new(SCOPES).await;
+    let (hub, north, east) = (&firm.hub, firm.shop("north", "north").await, firm.shop("east", "east").await);
+    until_says(&north, SALES, "[n:north:1]").await;
+    assert_eq!(north.refusal("INSERT INTO sale VALUES ('x', 'south')").await, "42501");
+    assert_eq!(north.refusal("UPDATE sale SET shop = NULL").await, "42501");
+    // The first event of a scope may be a shop's.
+    east.run("SET LOCAL ROLE app; INSERT INTO sale VALUES ('e', 'east'); INSERT INTO line VALUES ('e', 'e')").await;
+    until_says(hub, LINES, "[e:east n:north secret line:south]").await;
+    hub.run("SET LOCAL ROLE app; UPDATE sale SET total = total + 1").await;
+    until_says(&north, SALES, "[n:north:2]").await;
+    assert_eq!(
+        hub.value("SELECT sent_to::text || taken_from::text FROM gundb.scope WHERE stream = 'scope/east'").await,
+        "{east}{east}"
+    );
+
+    // The hub moves a row while its shop edits it and gives it a child.
+    cut(&north).await;
+    north.run("UPDATE sale SET code = 'edited'; INSERT INTO line VALUES ('late', 'n')").await;
+    hub.run("UPDATE sale SET shop = 'east' WHERE id = 'n'").await;
+    heal(&north).await;
+    until_says(&east, SALES, "[e:east:1 n:east:2]").await;
+    for site in [hub, &north] {
+        until_says(site, CONFLICTS, "deleted scope/north n").await;
+        until_says(site, CONFLICTS, "orphan line late").await;
+    }
+    hub.run("UPDATE line SET sale = sale WHERE id = 'late'").await;
+    until_says(&east, LINES, "[e:east late:east n:east]").await;
+    until_says(&north, LINES, "[]").await;
+
+    // Between scopes the row that is there stays, although the other is older.
+    cut(&north).await;
+    north.run("INSERT INTO sale VALUES ('e', 'north', NULL), ('twin', 'north', 'one')").await;
+    hub.run("UPDATE sale SET code = 'one' WHERE id = 'secret'").await;
+    heal(&north).await;
+    until(&north, "SELECT code IS NULL FROM sale WHERE id = 'twin'").await;
+    until_says(hub, "SELECT reason FROM gundb.pending", "a row of another scope has its key").await;
+    north.run("TRUNCATE sale CASCADE").await;
+    until(hub, "SELECT count(*) = 0 FROM gundb.pending").await;
+    until_says(hub, SALES, "[e:east:1 n:east:2 secret:south:2]").await;
+
+    // An order of a shop does not reach the scope to which the row has gone.
+    north.run("SELECT gundb.forget('sale', 'n')").await;
+    until_says(hub, "SELECT reason FROM gundb.forgotten", "in scope/east; give the order at this site too").await;
+    hub.run("SELECT gundb.forget_all('n', '{sale}'), gundb.forget_all('secret')").await;
+    until_says(&east, LINES, "[e:east]").await;
+    for site in [hub, &north, &east] {
+        assert_eq!(site.number("SELECT sum(differing) FROM gundb.self_check()").await, 0);
+    }
+    until(&north, "SELECT gundb.sync_now('hub')").await;
+    let stored = dump(&firm.server, "north");
+    assert!(
+        !["secret line", "secret code", "sale/secret", "tracked.\"scope/south"].iter().any(|it| stored.contains(it))
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn move_arrives_whole_and_a_withdrawn_scope_can_be_dropped() {
+    let firm = Firm::new(SCOPES).await;
+    let (hub, both) = (&firm.hub, firm.shop("district", "north,south").await);
+    until_says(&both, LINES, "[n:north secret line:south]").await;
+    hub.run("UPDATE sale SET shop = CASE shop WHEN 'north' THEN 'south' ELSE 'north' END").await;
+    until(&both, &format!("SELECT ({LINES}) <> '[n:north secret line:south]'")).await;
+    assert_eq!(both.value(LINES).await, "[n:south secret line:north]");
+    assert_eq!(both.number("SELECT count(DISTINCT xmin::text) FROM gundb.table_late").await, 0);
+
+    cut(&both).await;
+    both.run("UPDATE sale SET total = 5").await;
+    both.run("SELECT gundb.alter_peer('hub', push => '{*, !*/south}', pull => '{*, !*/south}')").await;
+    heal(&both).await;
+    until_says(hub, SALES, "[n:south:1 secret:north:5]").await;
+    until_says(&both, PROBLEMS, "Scope scope/south has 1 change that no peer takes").await;
+    until_says(&both, PROBLEMS, "No peer sends scope/south").await;
+    assert_eq!(both.refusal("SELECT gundb.drop_stream('scope/south')").await, "55000");
+    both.run(
+        r#"SELECT gundb.revert('scope/south', ARRAY(SELECT id FROM tracked."scope/south" WHERE type = 'Updated'))"#,
+    )
+    .await;
+    both.run("SELECT gundb.drop_stream('scope/south')").await;
+    assert_eq!(both.value(LINES).await, "[secret line:north]");
+    until_says(&both, PROBLEMS, "No tracked table has a problem").await;
+
+    both.run("SELECT gundb.alter_peer('hub', pull => '{*}'), gundb.create_stream('scope/south')").await;
+    until_says(&both, SALES, "[n:south:1 secret:north:5]").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn device_that_names_the_keys_of_another_scope_changes_nothing_there() {
+    let firm = Firm::new(SCOPES).await;
+    let directory = tempfile::TempDir::new().unwrap();
+    let till = Store { at: directory.path().join("till").display().to_string() };
+    till.says(&["join", &firm.invite("till", "north")]);
+    till.says(&["sync", "--once"]);
+    for (kind, key, data) in [
+        ("Updated", "sale/secret", r#"{"code": "taken"}"#),
+        ("Deleted", "sale/secret", "{}"),
+        ("Inserted", "product/1", "{}"),
+        ("Updated", "sale/n", r#"{"shop": "south"}"#),
+        ("Inserted", "sale/t", r#"{"shop": "south"}"#),
+    ] {
+        till.says(&["append", "scope/north", kind, "--key", key, "--data", data]);
+    }
+    till.says(&["sync", "--once"]);
+    until_says(&firm.hub, SALES, "[n:north:1 secret:south:1 t:north:0]").await;
+    assert_eq!(
+        firm.hub.value("SELECT concat(max(code), (SELECT count(*) FROM product)) FROM sale").await,
+        "secret code0"
+    );
+    assert_eq!(firm.hub.number("SELECT sum(differing) FROM gundb.self_check()").await, 0);
+    until_says(&firm.hub, "SELECT message FROM gundb.health", "its key is not TABLE/KEY").await;
+}
