@@ -159,11 +159,11 @@ sim-retention: ## Seeds of the simulator for sites that drop old events, on all 
 sim-cuts: ## Seeds of the simulator for cuts of a tracked table's history, on all cores (SEEDS=40000)
 	@cargo run --release -p gundb-sim -- --cuts --seeds $(or $(SEEDS),40000) --jobs "$$(nproc)" --keep-going
 
-storm: ## Random lives on real servers: KIND=tables, numbers, steps, fleet, production, years, or by default all (LIVES=100 for fewer, or SEEDS=7,20-29)
-	@$(MAKE) --no-print-directory --jobs=1 --keep-going $(addprefix storm-,$(or $(KIND),tables numbers steps fleet production years))
+storm: ## Random lives on real servers: KIND=tables, numbers, steps, scopes, fleet, production, years, or by default all (LIVES=100 for fewer, or SEEDS=7,20-29)
+	@$(MAKE) --no-print-directory --jobs=1 --keep-going $(addprefix storm-,$(or $(KIND),tables numbers steps scopes fleet production years))
 
 storm-%:
-	@echo "unknown KIND=$*; choose tables, numbers, steps, fleet, production or years" >&2; exit 2
+	@echo "unknown KIND=$*; choose tables, numbers, steps, scopes, fleet, production or years" >&2; exit 2
 
 .PHONY: storm-tables
 storm-tables: $(VERSIONS:%=extension-%) ## Random lives of an application with tracked tables (LIVES=1000, or SEEDS=7,20-29)
@@ -188,6 +188,10 @@ storm-steps: $(VERSIONS:%=extension-%) ## Random lives of sites that follow a sc
 	@$(PROGRAM)
 	@tests/storm.sh steps --seeds $(or $(SEEDS),1-$(or $(LIVES),500))
 
+.PHONY: storm-scopes
+storm-scopes: $(VERSIONS:%=extension-%) ## Random lives of a hub and two shops with scopes (LIVES=500, or SEEDS=7,20-29)
+	@tests/storm.sh scopes --seeds $(or $(SEEDS),1-$(or $(LIVES),500))
+
 .PHONY: storm-years
 storm-years: $(VERSIONS:%=extension-%) ## Random lives over faked months: retention, wrong clocks, slips, restores (LIVES=200, or SEEDS=7,20-29)
 	@$(PROGRAM)
@@ -199,6 +203,7 @@ test-storm: $(VERSIONS:%=extension-%) ## A few of those lives, which together ha
 	@JOBS=2 tests/storm.sh fleet --seeds 15340,2018,2071,2094,3080 --shrink 20
 	@JOBS=2 tests/storm.sh numbers --seeds 1-3,1082
 	@JOBS=2 tests/storm.sh steps --seeds 3,20044
+	@JOBS=2 tests/storm.sh scopes --seeds 1-4
 	@JOBS=2 tests/storm.sh production --seeds 1-4
 	@JOBS=1 tests/storm.sh years --seeds 167 --steps 3 --shrink 20
 

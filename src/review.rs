@@ -103,8 +103,9 @@ impl Review {
                 unchanged(stream, || {
                     // SAFETY: the relation is open.
                     let is_contested = unsafe { judge(open, stream, &view)? };
-                    let keys_after =
-                        |after: Option<&str>| catalog::keys_after(stream.table, &stream.label, after, KEYS_AT_ONCE);
+                    let keys_after = |after: Option<&str>| {
+                        catalog::keys_after(stream.table, &stream.label, stream.by_key, after, KEYS_AT_ONCE)
+                    };
                     // A deferred event may settle a key, and then be left out.
                     Ok(!catalog::has_deferred(view.number)?
                         && self.next(relation.into(), view.number, stream, keys_after, |key| {

@@ -7,13 +7,14 @@
 #   storm.sh years [ARGUMENT ...]   random lives of sites that drop old events, over months of faked time
 #   storm.sh numbers [ARGUMENT ...]   random lives of sites with interleaved keys, series, homes and overlaps
 #   storm.sh steps [ARGUMENT ...]   random lives of sites that follow a schema, with kills and restores
+#   storm.sh scopes [ARGUMENT ...]   random lives of a hub and two shops that have only their own rows
 #
 #   JOBS=N   lives at a time, each with a PostgreSQL 15 and an 18 of its own; by default one more than there are cores
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 module=storm
-if [[ ${1-} == fleet || ${1-} == production || ${1-} == years || ${1-} == numbers || ${1-} == steps ]]; then
+if [[ ${1-} =~ ^(fleet|production|years|numbers|steps|scopes)$ ]]; then
     module=storm.$1
     shift
 fi

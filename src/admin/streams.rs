@@ -61,7 +61,12 @@ sql_function! {
         }
         if let Some(&tracked) = part::tables_in(name)?.first().filter(|_| name.contains('/')) {
             refuse_stranger(tracked)?;
-            return scopes::streams::create(name, tracked).map(Datum::from);
+            if as_table.is_some() || closed {
+                let message = format!("\"{name}\" is a scope, and takes neither as_table nor closed");
+                return Err(Error::new(state::INVALID_PARAMETER, message).into());
+            }
+            let table = scopes::streams::create(name, tracked)?;
+ return warn_of_own_events(name).map(|()| Datum::from(table));
         }
         if as_table.is_none() {
             refuse_table_name(name)?;

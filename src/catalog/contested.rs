@@ -177,14 +177,22 @@ pub fn noted_after(part: PartId, after: Option<&str>, only_uncounted: bool, keys
 }
 
 /// Returns the next keys of a stream. Each costs one index lookup, however many events it has.
-pub fn keys_after(table: Oid, label: &str, after: Option<&str>, keys_max: i64) -> Result<Vec<String>> {
-    let from = if after.is_some() { "key > $1" } else { "key >= coalesce($1, '')" };
+pub fn keys_after(
+    table: Oid,
+    label: &str,
+    index: Option<Oid>,
+    after: Option<&str>,
+    keys_max: i64,
+) -> Result<Vec<String>> {
+    let is_bytewise = index.is_some_and(crate::pg::index::is_bytewise);
+    let (less, greater, from) = if is_bytewise { ("~<~", "~>~", "~>=~") } else { ("<", ">", ">=") };
+    let least =
+        |test: String| format!("(SELECT e.key FROM ONLY {label} e WHERE e.key {test} ORDER BY 1 USING {less} LIMIT 1)");
+    let first = least(if after.is_some() { format!("{greater} $1") } else { format!("{from} coalesce($1, '')") });
     let statement = format!(
-        "WITH RECURSIVE next AS (
-             SELECT min(key) AS key FROM ONLY {label} WHERE {from}
-              UNION ALL
-             SELECT (SELECT min(e.key) FROM ONLY {label} e WHERE e.key > next.key) FROM next WHERE next.key IS NOT NULL
-         ) SELECT key FROM next LIMIT $2"
+        "WITH RECURSIVE next AS (SELECT {first} AS key UNION ALL SELECT {} FROM next WHERE next.key IS NOT NULL)
+         SELECT key FROM next LIMIT $2",
+        least(format!("{greater} next.key"))
     );
     let args = [arg::text_or_null(after), arg::int8(keys_max)];
     let keys =

@@ -24,13 +24,15 @@ pub fn create_scope_triggers(child: Oid) -> Result<()> {
         return Ok(());
     }
     let label = table_label(child)?;
+    // A parent moves its children in a restricted operation, where no trigger can be deferred.
+    let is_moved = "pg_trigger_depth() > 0 AND current_setting('session_replication_role') = 'replica'";
     let statements = [
         format!(
             "CREATE TRIGGER {SCOPE_TRIGGER} BEFORE INSERT OR UPDATE ON {label} FOR EACH ROW EXECUTE FUNCTION gundb.track()"
         ),
         format!(
             "CREATE CONSTRAINT TRIGGER gundb_scope_later AFTER INSERT OR UPDATE ON {label} INITIALLY DEFERRED
-                 FOR EACH ROW WHEN (NEW.{SCOPE_COLUMN} IS NULL) EXECUTE FUNCTION gundb.track()"
+                 FOR EACH ROW WHEN (NEW.{SCOPE_COLUMN} IS NULL AND NOT ({is_moved})) EXECUTE FUNCTION gundb.track()"
         ),
         format!("ALTER TABLE {label} ENABLE ALWAYS TRIGGER {SCOPE_TRIGGER}, ENABLE ALWAYS TRIGGER gundb_scope_later"),
     ];
@@ -77,8 +79,17 @@ pub struct Kinship {
     pub parent: Oid,
     /// The parent's scope column.
     pub scope: String,
-    /// Each referring column, with the one that it refers to.
-    pub pairs: Vec<(String, String)>,
+    /// Each referring column, with the one that it refers to, and their operator of equality.
+    pub pairs: Vec<(String, String, String)>,
+}
+
+/// Returns the operator of equality of a type, which may lie outside the search path, as that of citext does.
+pub fn equality_of(kind: Oid) -> Result<String> {
+    let statement = "SELECT format('OPERATOR(%s.=)', oprnamespace::regnamespace) FROM pg_operator JOIN pg_type t ON t.oid = $1
+                      WHERE (oprname, oprleft, oprright, oprnamespace, oprowner) = ('=', $1, $1, typnamespace, typowner)";
+    let is_built_in = kind.to_u32() < pgrx::pg_sys::FirstNormalObjectId;
+    let own = if is_built_in { None } else { select(statement, &[arg::oid(kind)], |row| row.text(1))?.pop() };
+    Ok(own.unwrap_or("=".to_owned()))
 }
 
 /// Values of a [`Kinship`]'s columns, each with the name of its type.
@@ -109,7 +120,7 @@ impl Kinship {
 
     /// Updates the children that a parent has in a scope, so that their trigger reads the parent again.
     pub fn touch_children(&self, values: Typed, scope: Option<&str>) -> Result<()> {
-        let (condition, mut args) = condition(self.pairs.iter().map(|(by, _)| by), values);
+        let (condition, mut args) = condition(self.pairs.iter().map(|(by, _, equals)| (by, equals)), values);
         args.push(arg::text_or_null(scope));
         let statement = format!(
             "UPDATE {} SET {SCOPE_COLUMN} = {SCOPE_COLUMN} WHERE {condition} AND {SCOPE_COLUMN} IS NOT DISTINCT FROM ${}",
@@ -122,7 +133,8 @@ impl Kinship {
     /// Gives all children the scopes of their parents.
     pub fn fill(&self) -> Result<()> {
         let Kinship { scope, pairs, .. } = self;
-        let joined = Vec::from_iter(pairs.iter().map(|(by, to)| format!("c.{by} = p.{to}"))).join(" AND ");
+        let joined =
+            Vec::from_iter(pairs.iter().map(|(by, to, equals)| format!("c.{by} {equals} p.{to}"))).join(" AND ");
         let statement = format!(
             "UPDATE {} c SET {SCOPE_COLUMN} = p.{scope}::text FROM {} p
               WHERE {joined} AND c.{SCOPE_COLUMN} IS DISTINCT FROM p.{scope}::text COLLATE \"C\"",
@@ -133,16 +145,18 @@ impl Kinship {
     }
 
     fn parent_query(&self, values: Typed) -> Result<(String, Vec<Arg>)> {
-        let (condition, args) = condition(self.pairs.iter().map(|(_, to)| to), values);
+        let (condition, args) = condition(self.pairs.iter().map(|(_, to, equals)| (to, equals)), values);
         let is_own = "xmin = pg_current_xact_id_if_assigned()::xid";
         Ok((format!("SELECT {}::text, {is_own} FROM {} WHERE {condition}", self.scope, rows_label(self.parent)?), args))
     }
 }
 
 /// Plans are kept by their text, so that has the types.
-fn condition<'a>(columns: impl Iterator<Item = &'a String>, values: Typed) -> (String, Vec<Arg>) {
-    let tests =
-        columns.zip(values).zip(1..).map(|((column, (kind, arg)), at)| (format!("{column} = ${at}::{kind}"), arg));
+fn condition<'a>(columns: impl Iterator<Item = (&'a String, &'a String)>, values: Typed) -> (String, Vec<Arg>) {
+    let tests = columns
+        .zip(values)
+        .zip(1..)
+        .map(|(((column, equals), (kind, arg)), at)| (format!("{column} {equals} ${at}::{kind}"), arg));
     let (tests, args): (Vec<_>, _) = tests.unzip();
     (tests.join(" AND "), args)
 }

@@ -41,6 +41,14 @@ pub fn scoped_in(stream: &str) -> Result<Vec<String>> {
     group_of(stream).map_or(Ok(Vec::new()), |group| scoped_with("group", group))
 }
 
+/// Returns true for a history with the name of a scope, unless a table is known to have it as its own stream.
+pub fn looks_like_scope(name: &str) -> Result<bool> {
+    let layouts = "SELECT FROM gundb.definition WHERE key = $1 AND type = 'TableTracked' AND NOT data ? 'scope'";
+    Ok(group_of(name).is_some()
+        && super::tracked_at(name)?.is_some()
+        && read(layouts, &[arg::text(name)], |_| Some(()))?.is_empty())
+}
+
 /// Returns the tables of the scopes in whose groups this site tracks a table.
 pub fn scope_tables() -> Result<Vec<Oid>> {
     let streams = super::current_streams()?;

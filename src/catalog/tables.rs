@@ -299,6 +299,10 @@ pub fn detach_table(table: Oid) -> Result<()> {
         for index in expressions {
             spi.run_once(&format!("DROP INDEX {index}"), Mode::Write)?;
         }
+        let of_scope = "SELECT FROM pg_catalog.pg_trigger WHERE tgrelid = $1 AND tgname = 'gundb_guard_tracked'";
+        if !spi.run(of_scope, &[arg::oid(table)], Mode::Write, 1)?.is_empty() {
+            spi.run_once(&format!("DROP TRIGGER gundb_guard_tracked ON {label}"), Mode::Write)?;
+        }
         for statement in [
             format!("DROP TRIGGER IF EXISTS zz_gundb_stamp ON {label}"),
             format!("DROP TRIGGER IF EXISTS gundb_guard ON {label}"),

@@ -31,7 +31,8 @@ pub fn link_filters() -> Result<Vec<LinkFilters>> {
         SELECT p.name, p.push, s.their_pull, p.pull, s.their_push
           FROM gundb.peer p LEFT JOIN gundb.peer_state s ON s.name = p.name AND s.role = ''
          UNION
-        SELECT c.name, coalesce(g.pull, t.pull), s.their_pull, coalesce(g.push, t.push), s.their_push
+        SELECT coalesce(nullif(c.name, c.site::text), c.site_name, c.name),
+               coalesce(g.pull, t.pull), s.their_pull, coalesce(g.push, t.push), s.their_push
           FROM gundb.contact c LEFT JOIN gundb.peer_state s USING (name, role)
           LEFT JOIN gundb.peer_grant g ON g.role::text = c.role
           LEFT JOIN gundb.trust_note n ON n.name = 'site/' || c.name AND n.note->'terms' <> 'null'
@@ -45,19 +46,23 @@ pub fn link_filters() -> Result<Vec<LinkFilters>> {
     read_unlogged(|| ask(|spi| Ok(spi.run(statement, &[], Mode::Read, 0)?.iter().filter_map(link).collect())))
 }
 
-/// Returns the number of changes that follow a dot in its lane, less the number of reverts there.
-pub fn count_changes_after(history: Oid, dot: &Dot) -> Result<i64> {
+/// Returns the number of changes and reverts that follow these dots in their lanes, and do not cancel each other.
+pub fn count_changes_after(history: Oid, dots: &[Dot]) -> Result<i64> {
     let statement = format!(
-        "SELECT sum(CASE type WHEN $4 THEN -1 ELSE 1 END) FROM ONLY {}
-          WHERE site = $1 AND lane = $2 AND seq > $3 AND type IN ('Inserted', 'Updated', 'Deleted', $4)
-            -- Other sites settle the same clashes.
-            AND NOT meta ?| ARRAY[$5, $6]",
+        "WITH later AS (
+             SELECT e.id::text, CASE e.type WHEN $4 THEN e.meta->'reverts'->>0 END AS target
+               FROM unnest($1::uuid[], $2, $3) d (site, lane, seq) JOIN ONLY {} e USING (site, lane)
+              WHERE e.seq > d.seq AND e.type IN ('Inserted', 'Updated', 'Deleted', $4)
+                -- Other sites settle the same clashes.
+                AND NOT e.meta ?| ARRAY[$5, $6])
+         SELECT count(*) FROM (SELECT FROM later GROUP BY coalesce(target, id)
+                               HAVING bool_and(target IS NULL) OR bool_and(target IS NOT NULL)) alone",
         table_label(history)?
     );
     let args = [
-        arg::uuid(dot.site.0.as_bytes()),
-        arg::of(extension()?.lane_type, Some(to_stored(dot.lane.to_bits()).into())),
-        arg::int8(dot.seq.cast_signed()),
+        super::text_array_arg(Some(&Vec::from_iter(dots.iter().map(|dot| dot.site.0.to_string())))),
+        arg::array(extension()?.lane_type, dots.iter().map(|dot| Some(to_stored(dot.lane.to_bits()).into()))),
+        arg::array(pgrx::pg_sys::INT8OID, dots.iter().map(|dot| Some(dot.seq.cast_signed().into()))),
         arg::text(gundb_core::fold::REVERTED),
         arg::text(gundb_core::tracked::CLASH),
         arg::text(gundb_core::tracked::CLOSES),

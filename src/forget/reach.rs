@@ -90,6 +90,10 @@ impl Reach {
                 }
                 roots.extend(has_key.then_some((Some(tracked), stream)));
             } else if is_chosen || has_had(&log, stream, key)? {
+                if !catalog::scoped_in(&stream.name)?.is_empty() {
+                    let error = Error::new(state::WRONG_OBJECT, format!("stream \"{}\" is a scope", stream.name));
+                    return Err(error.hint("Name the table's own stream, and the row's key without a prefix.").into());
+                }
                 roots.push((table_of_stream(&stream.name)?, stream));
             }
         }

@@ -49,6 +49,7 @@ sql_function! {
         }
         let stream = call.text(1);
         read::streams(stream)?;
+        stream.map_or(Ok(()), catalog::refuse_if_divided)?;
         let position = position(call.text(3), call.clock(4)?, stream)?;
         let types = call.text_array(2)?;
         catalog::create_consumer(name, stream, types.as_deref(), &position)?;

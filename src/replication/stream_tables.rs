@@ -45,8 +45,7 @@ pub fn create_missing_tables() -> Result<CreatedTables> {
         // gundb never declares an invalid name. A stream with imported events gets its table in any case.
         let has_come = waited_for.contains(&StreamId::of_name(&declared.name));
         // The declaration of a table's scopes may itself wait for the first of them.
-        let is_scope = declared.is_scope
-            || catalog::group_of(&declared.name).is_some() && catalog::tracked_at(&declared.name)?.is_some();
+        let is_scope = declared.is_scope || catalog::looks_like_scope(&declared.name)?;
         if declared.name.parse::<StreamName>().is_err()
             || !has_come && (is_scope || !link_configuration::is_taken(&declared.name)?)
         {

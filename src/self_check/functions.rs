@@ -3,7 +3,7 @@
 use crate::error::{Error, Result, state};
 use crate::pg::call::ret;
 use crate::pg::{boundary, datum, spi};
-use crate::self_check::relation::{Relation, differences_of, with_relation};
+use crate::self_check::relation::{Relation, differences_of, scopes_of, with_relation};
 use crate::self_check::results::{self, Listed};
 use crate::self_check::walk::{LISTED_MAX, Progress, Walk};
 use crate::tracking::refusal::refuse_stranger;
@@ -19,9 +19,7 @@ sql_function! {
     fn gundb_self_check(call) {
         let (rows, named) = (call.rows(), call.arg(0).map(|table| Oid::from(table.value() as u32)));
         let mut relations = Vec::from_iter(named.map(own).transpose()?);
-        if let Some(tracked) = named.map(tracking::table::find).transpose()?.flatten().filter(|it| it.is_divided()) {
-            relations.extend(tracked.parts()?.iter().map(|part| part.stream_table()).collect::<Result<Vec<_>>>()?);
-        }
+        relations.extend(named.map(scopes_of).transpose()?.unwrap_or_default());
         for Listed { relation, .. } in if named.is_none() { results::all()? } else { Vec::new() } {
             relations.extend(spi::with_latest_snapshot(|| catalog::may_own(relation))?.then_some(relation));
         }
@@ -44,6 +42,9 @@ sql_function! {
     fn gundb_mend(call) {
         let relation = own(Oid::from(call.required(call.arg(0), "table")?.value() as u32))?;
         let (theirs, mut found) = (call.required(call.bool(1), "theirs")?, 0);
+        for scope in scopes_of(relation)? {
+            refuse_damage(scope, walk(scope, 0, |_| Ok(()))?.as_ref())?;
+        }
         let record = walk(relation, usize::MAX, |keys| {
             found = keys.len() as u64;
             match tracking::table::find(relation)? {
@@ -51,9 +52,7 @@ sql_function! {
                 None => view::rebuild::mend(relation),
             }
         })?;
-        if record.as_ref().is_some_and(|record| record.is_damaged) {
-            return Err(Error::new(state::CORRUPTED, damage_of(relation)?).hint(REPAIR).into());
-        }
+        refuse_damage(relation, record.as_ref())?;
         Ok(ret::int8(found.saturating_sub(record.map_or(0, |record| record.differing)).cast_signed()))
     }
 }
@@ -68,8 +67,11 @@ sql_function! {
             }
             catch_up(relation)?;
             let keys = catalog::differing_keys(relation)?.into_iter().collect();
+            let tracked = tracking::table::find(relation)?;
             for Difference { key, problem } in differences_of(relation, &keys)? {
-                let row = [relation.into(), ret::text(&key.join(BETWEEN)), ret::text(problem.text())].map(Some);
+                let key = key.join(BETWEEN);
+                let key = tracked.as_ref().map_or(key.as_str(), |tracked| tracked.shown(&key));
+                let row = [relation.into(), ret::text(key), ret::text(problem.text())].map(Some);
                 let Problem::Values(values) = problem else {
                     rows.push(&[row, [None; 3]].concat());
                     continue;
@@ -91,6 +93,13 @@ fn own(relation: Oid) -> Result<Oid> {
         true => Ok(relation),
         false => Err(tracking::table::not_tracked(relation)?.into()),
     }
+}
+
+fn refuse_damage(relation: Oid, record: Option<&Record>) -> Result<()> {
+    if record.is_some_and(|record| record.is_damaged) {
+        return Err(Error::new(state::CORRUPTED, damage_of(relation)?).hint(REPAIR).into());
+    }
+    Ok(())
 }
 
 fn damage_of(relation: Oid) -> Result<String> {

@@ -54,6 +54,12 @@ pub fn differences_of(oid: Oid, keys: &BTreeSet<Key>) -> Result<Vec<Difference>>
     Ok(found)
 }
 
+/// Returns the tables of a relation's scopes.
+pub fn scopes_of(oid: Oid) -> Result<Vec<Oid>> {
+    let parts = table::find(oid)?.filter(|it| it.is_divided()).map(|it| it.parts()).transpose()?;
+    parts.iter().flatten().map(Tracked::stream_table).collect()
+}
+
 impl Relation {
     /// Looks a view up through the active snapshot, which must show the states of its number.
     fn find(oid: Oid) -> Result<Option<Relation>> {

@@ -9,7 +9,7 @@ use crate::log::run;
 use crate::pg::scan::Visibility;
 use crate::pg::{advisory, spi};
 use crate::self_check::chains::ChainCursor;
-use crate::self_check::relation::{Cursor, Relation, with_relation};
+use crate::self_check::relation::{Cursor, Relation, scopes_of, with_relation};
 use crate::trust::status::gone_sites;
 use crate::view::build::clock_of;
 use crate::view::difference::{Difference, Key, Scope};
@@ -78,7 +78,9 @@ impl Walk {
                 return self.finish(relation, state, &[]).map(Progress::Done);
             }
         } else if state.is_through {
-            advisory::lock_contents(relation.stream_table()?, pg_sys::ShareLock)?;
+            for stream in [relation.stream_table()?].into_iter().chain(scopes_of(self.relation)?) {
+                advisory::lock_contents(stream, pg_sys::ShareLock)?;
+            }
             // A new snapshot, since something may have been forgotten during the wait.
             let again =
                 |relation: &Relation| relation.step(&mut state.cursor, Scope::Keys(&state.suspects), &mut found);

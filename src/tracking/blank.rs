@@ -28,7 +28,11 @@ pub fn awaited_site(tracked: &Tracked) -> Result<Option<SiteId>> {
 
 /// Returns true if the table's history has events of this site.
 pub fn has_own_events(tracked: &Tracked) -> Result<bool> {
-    let Some(history) = stream::table_by_name(&tracked.stream)? else { return Ok(false) };
+    has_written(&tracked.stream)
+}
+
+pub fn has_written(stream: &str) -> Result<bool> {
+    let Some(history) = stream::table_by_name(stream)? else { return Ok(false) };
     let clock = with_stream(history, |_, stream| clock_of(stream, Visibility::Latest))?;
     let own = own_sites()?;
     Ok(clock.iter().any(|head| own.contains(&head.site)))

@@ -65,6 +65,8 @@ pub struct Declarations {
     pub confirmations: BTreeMap<SiteId, Confirmation>,
     /// The scopes of the table that this site has, or would join.
     pub scoping: Option<Scoping>,
+    /// True if a site whose definitions count has given scopes to a table of this stream, whatever its origin.
+    pub needs_scopes: bool,
 }
 
 impl Declarations {
@@ -72,7 +74,7 @@ impl Declarations {
         let (mut layouts, mut configurations) = (Vec::<(SiteId, Layout)>::new(), Vec::new());
         let (mut definers, mut declared, mut confirmations) = (BTreeSet::new(), Vec::new(), BTreeMap::new());
         let kinds = [TABLE_TRACKED, TABLE_CONFIGURED, TABLE_OPTIONS, OPTIONS_CONFIRMED, catalog::TABLE_SCOPED];
-        let mut scopings = Vec::new();
+        let (mut scopings, mut needs_scopes) = (Vec::new(), false);
         for definition in catalog::table_definitions(stream, &kinds)? {
             definers.extend(definition.is_trusted.then_some(definition.site));
             match definition.kind.as_str() {
@@ -83,6 +85,7 @@ impl Declarations {
                     // A site that overlooked this would send its rows to all.
                     let counts = |one: &Scoping| definition.is_trusted || one.origin == definition.site.0;
                     scopings.extend(definition.data().filter(counts));
+                    needs_scopes |= definition.is_trusted;
                 }
                 OPTIONS_CONFIRMED => confirmations.extend(definition.data().map(|data| (definition.site, data))),
                 _ => configurations.extend(definition.data().map(|data| (definition.is_trusted, data))),
@@ -116,6 +119,7 @@ impl Declarations {
             number,
             confirmations,
             scoping,
+            needs_scopes,
         })
     }
 

@@ -181,6 +181,7 @@ fn resume(table: Oid, name: &str, stream_table: Oid, options: &Options) -> Resul
     if origin.is_none() && (options.only_join || catalog::tracked_at(name)?.is_some()) {
         return Err(not_arrived(name).into());
     }
+    scopes::declare::refuse_gain(table, declarations.scoping.as_ref(), options.scopes)?;
     let is_back = has_come_back(name)?;
     follow_cut(stream_table)?;
     catalog::adopt_history(stream_table, table)?;
@@ -195,6 +196,7 @@ fn resume(table: Oid, name: &str, stream_table: Oid, options: &Options) -> Resul
     }
     let tracked = declare(table, arguments, origin, declarations.last_choices(Some(origin), true), options)?;
     scopes::declare::prepare(&tracked)?;
+    scopes::declare::lock_scopes(&tracked)?;
     if declarations.origin.is_some() {
         untracked::refuse_forgotten_rows(&tracked)?;
     }
@@ -241,6 +243,7 @@ fn again(table: Oid, stream_table: Oid, options: &Options) -> Result<Tracked> {
     index(stream_table)?;
     follow_cut(stream_table)?;
     let mut before = table::find(table)?.ok_or_else(|| internal("a tracked table is not tracked"))?;
+    scopes::declare::lock_scopes(&before)?;
     if before.is_blank() && catalog::shares_tables()? && !blank::has_own_events(&before)? {
         blank::make_own(&before)?;
     } else if let Some(origin) = before.declarations.origin {

@@ -22,6 +22,11 @@ const REMEDY: &str = "Add the table's stream to push here, or in gundb.grant_pee
 
 /// Runs before a transaction's changes of a table become events.
 pub fn before_write(tracked: &Tracked) -> Result<()> {
+    if tracked.declarations.needs_scopes && tracked.declarations.scoping.is_none() {
+        let message = format!("table {} has scopes, but was begun here without", catalog::quoted_table(tracked.table)?);
+        let error = Error::new(state::BEGUN_APART, message).detail("All sites would get this change.");
+        return Err(error.hint("Make a new site of this one, and copy its rows there.").into());
+    }
     let generation = shared::database()?.peers_generation();
     if tracked.last_checked.get().is_some_and(|(at, seen)| seen == generation && at.elapsed() < CHECK_EVERY) {
         return Ok(());
@@ -57,10 +62,9 @@ pub fn problem(tracked: &Tracked, held: &Clock) -> Result<Option<Problem>> {
 /// Returns the number of these sites' changes in a history that no peer is known to have, and that are not reverted.
 pub fn count_unsent(history: Oid, held: &Clock, own: &BTreeSet<SiteId>) -> Result<u64> {
     let taken = catalog::held_by_peers()?.iter().fold(Clock::new(), |taken, peer| taken.join(&peer.holds));
-    let mut count = 0;
-    for head in held.iter().filter(|head| own.contains(&head.site)) {
-        let after = gundb_core::Dot { seq: taken.get(head.site, head.stream, head.lane), ..head };
-        count += spi::as_table_owner(history, || catalog::count_changes_after(history, &after))?;
-    }
+    let lanes = held.iter().filter(|head| own.contains(&head.site));
+    let after =
+        Vec::from_iter(lanes.map(|head| gundb_core::Dot { seq: taken.get(head.site, head.stream, head.lane), ..head }));
+    let count = spi::as_table_owner(history, || catalog::count_changes_after(history, &after))?;
     Ok(count.unsigned_abs())
 }

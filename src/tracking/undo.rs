@@ -58,7 +58,25 @@ pub fn apply(stream: &Stream, keys: BTreeSet<String>) -> Result<()> {
     for (table, keys) in part::by_table(&stream.name, keys)? {
         parts.extend(part::find(table, &stream.name)?.map(|part| (part, keys)));
     }
-    parts.into_iter().try_for_each(|(part, keys)| apply_to(part, stream, keys))
+    let steps = if parts.len() > 1 { in_order(parts)? } else { parts };
+    steps.into_iter().try_for_each(|(part, keys)| apply_to(part, stream, keys))
+}
+
+/// Puts the rows of a scope's tables in an order that foreign keys allow: parents come first, and go last.
+fn in_order(parts: Vec<(Tracked, BTreeSet<String>)>) -> Result<Vec<(Tracked, BTreeSet<String>)>> {
+    let parents =
+        BTreeMap::from_iter(parts.iter().filter_map(|(it, _)| Some((&it.stream, it.scoping()?.parent.as_ref()?))));
+    let mut steps = Vec::new();
+    for (part, keys) in &parts {
+        let depth = std::iter::successors(Some(&part.stream), |it| parents.get(it).copied()).take(parts.len()).count();
+        let gone = with_histories(part, Visibility::Latest, |histories| {
+            let if_gone = |key: &String| Ok(histories.of(key)?.row().is_none().then(|| key.clone()));
+            keys.iter().map(if_gone).filter_map(Result::transpose).collect::<Result<BTreeSet<_>>>()
+        })?;
+        steps.extend([(depth, part, keys - &gone), (usize::MAX - depth, part, gone)]);
+    }
+    steps.sort_by_key(|(turn, ..)| *turn);
+    Ok(steps.into_iter().map(|(_, part, keys)| (part.clone(), keys)).collect())
 }
 
 fn apply_to(tracked: Tracked, stream: &Stream, keys: BTreeSet<String>) -> Result<()> {

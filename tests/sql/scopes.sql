@@ -60,8 +60,44 @@ INSERT INTO line VALUES (5, 5);
 INSERT INTO sale VALUES (5, 'west', 1);
 INSERT INTO line (id, sale, gundb_scope) VALUES (6, 5, 'north');
 COMMIT;
+UPDATE sale SET shop = NULL WHERE id = 2;
 DELETE FROM sale WHERE id = 2;
 TRUNCATE a_note;
+:news
+
+-- One revert brings parents back before their children.
+INSERT INTO swap (id, new) VALUES (1, 5);
+BEGIN;
+SET CONSTRAINTS ALL IMMEDIATE;
+DELETE FROM swap;
+DELETE FROM sale WHERE id = 5;
+COMMIT;
+BEGIN;
+SET CONSTRAINTS ALL IMMEDIATE;
+SELECT count(*) FROM gundb.revert('scope/west', ARRAY(SELECT id FROM tracked."scope/west" WHERE type = 'Deleted'));
+COMMIT;
+:news
+
+-- No detour leads to a table that was meant to have scopes, and goes to all sites.
+SELECT gundb.untrack_table('product');
+SELECT result, why FROM gundb.track_schema(tables => '{product}', options => '{"product": {"scope": "id"}}');
+SELECT result FROM gundb.track_schema(tables => '{product}', options => '{"product": {"scope": false}}');
+CREATE SCHEMA other CREATE TABLE remark (id serial PRIMARY KEY, sale int REFERENCES public.sale);
+SELECT result, why FROM gundb.track_schema('other');
+SELECT result, why FROM gundb.track_schema('other', options => '{"remark": {"scope": false}}');
+DROP TABLE other.remark;
+
+-- A child finds its parent by the equality of their type. Counters cannot move.
+CREATE EXTENSION citext;
+CREATE TABLE book (name citext UNIQUE, shop text, last int, id serial PRIMARY KEY);
+CREATE TABLE page (id serial PRIMARY KEY, book citext REFERENCES book (name));
+SELECT result FROM gundb.track_schema(tables => '{book, page}', options => '{"book": {"series": ["last"]}}');
+INSERT INTO book VALUES ('abc', 'north', 1);
+INSERT INTO page VALUES (1, 'ABC') RETURNING gundb_scope;
+UPDATE book SET shop = 'south';
+ALTER TABLE page OWNER TO pg_monitor;
+SELECT count(*) FROM pg_class WHERE relname ~ '^scope/' AND relowner = 'pg_monitor'::regrole;
+ALTER TABLE page OWNER TO CURRENT_USER;
 :news
 
 -- Bad values, and migrations.
@@ -79,6 +115,8 @@ SELECT gundb.set_retention('scope/north', '1 year');
 SELECT gundb.define_view('sales', 'SELECT count(*) AS n FROM tracked.sale');
 SELECT gundb.append('scope/north', 'Inserted', key => 'sale/9');
 SELECT gundb.drop_stream('scope/west');
+SELECT gundb.create_consumer('sales', 'sale');
+SELECT gundb.forget_all('sale/1');
 ALTER TABLE sale RENAME shop TO branch;
 ALTER TABLE sale RENAME TO ticket;
 ALTER TABLE ticket ADD paid bool DEFAULT true;
@@ -115,4 +153,10 @@ SELECT gundb.retry_pending();
 SELECT * FROM line ORDER BY 1;
 SELECT c.* FROM gundb.tracked_table, gundb.check_view("table") c;
 SELECT status, message FROM gundb.table_problems();
-SELECT gundb.uninstall();
+
+-- Rows are not mended by a history that has lost events.
+ALTER TABLE tracked."scope/west" DISABLE TRIGGER gundb_guard;
+DELETE FROM tracked."scope/west" WHERE key = 'sale/5';
+SELECT gundb.mend('ticket', theirs => true);
+SELECT gundb.uninstall(keep_tables => true);
+SELECT count(*) FROM pg_trigger WHERE tgname ~ 'gundb' AND tgrelid::regclass::text !~ '^gundb';

@@ -260,6 +260,18 @@ def test_autogenerate_follows_options_and_never_untracks(site: Engine, config: C
     command.check(config)
 
 
+def test_scopes_are_declared_and_their_column_is_kept(site: Engine, config: Config) -> None:
+    metadata = config.attributes["metadata"] = MetaData()
+    table(metadata, "sale", "shop", info={"__tracked__": gundb.Tracked(scope="shop")})
+    table(metadata, "item", "sale", info={"__tracked__": gundb.Tracked(parent="sale", by=["sale"])})
+    table(metadata, "product", info={"__tracked__": gundb.Tracked(scope=False)})
+    metadata.create_all(site)
+    sql(site, "INSERT INTO sale VALUES (1, 7); INSERT INTO item VALUES (1, 1)")
+    with site.connect() as connection:
+        assert connection.scalar(text("SELECT events FROM gundb.scope WHERE stream = 'scope/7'")) == 2
+    command.check(config)
+
+
 def test_autogenerate_proposes_a_series_and_rules_once(site: Engine, config: Config) -> None:
     metadata = config.attributes["metadata"] = MetaData()
     counter = table(metadata, "counter", "n")

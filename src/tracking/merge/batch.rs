@@ -283,7 +283,9 @@ impl<'a> Batch<'a> {
         }
         if self.queue.is_some() && queue::is_contended(table) {
             // Applications that lock several rows mostly do so in the order of their keys.
-            jobs.sort_by_cached_key(|job| (job.key.parse::<i64>().ok(), job.key.clone()));
+            jobs.sort_by_cached_key(|job| {
+                (self.histories.tracked.shown(&job.key).parse::<i64>().ok(), job.key.clone())
+            });
         }
         // After a refusal each half is tried by itself, so that one refused row costs the others few attempts.
         let mut groups = vec![jobs];

@@ -1,7 +1,7 @@
 //! The part of a call of `track_schema` that concerns scopes. Only the site that begins tables has a say in them.
 
 use crate::catalog::{self, SchemaTable};
-use crate::error::{Result, state};
+use crate::error::{Error, Result, state};
 use crate::pg::boundary;
 use crate::tracking::options::definitions;
 use crate::tracking::schema::drift::list;
@@ -37,7 +37,13 @@ impl ScopePlan {
         let is_first = before.scope.is_none() && options.values().chain([each]).any(asks);
         if rules.beginner().is_some() && !rules.may_begin() || before.scope.is_none() && !is_first {
             let each = TableOptions { scope: None, group: None, ..each.clone() };
-            return Ok(ScopePlan { each, ..ScopePlan::default() });
+            let marked = options.iter().filter(|(_, one)| matches!(one.scope, Some(Scope::None(_))));
+            let choices = Choices(marked.map(|(name, _)| (name.clone(), Ok(Choice::Everywhere))).collect());
+            return Ok(ScopePlan { choices, each, is_first: false });
+        }
+        if !catalog::takes_options()? {
+            let error = Error::new(state::WRONG_STATE, "scopes need version 0.5.0 of the extension");
+            return Err(error.hint("ALTER EXTENSION gundb UPDATE;").into());
         }
         let each =
             TableOptions { scope: each.scope.clone().or(is_first.then_some(Scope::None(false))), ..each.clone() };

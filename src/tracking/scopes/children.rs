@@ -9,6 +9,7 @@ use crate::apply::in_replica_mode;
 use crate::catalog::{self, Kinship, Typed, quote_identifier};
 use crate::error::{Error, Result, state};
 use crate::log::restore;
+use crate::pg::boundary::warning_with_hint;
 use crate::pg::call::ret;
 use crate::pg::spi::arg;
 use crate::tracking::column::Column;
@@ -16,6 +17,7 @@ use crate::tracking::content::{Row, is_same};
 use crate::tracking::declarations::Scoping;
 use crate::tracking::forget::tracked_by;
 use crate::tracking::options::home;
+use crate::tracking::partitions::hidden;
 use crate::tracking::table::{self, Tracked};
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::rc::Rc;
@@ -38,11 +40,13 @@ impl<'a> Family<'a> {
             Err(Error::new(state::WRONG_STATE, message).into())
         };
         let Some(parent) = tracked_by(name)? else { return unfit("which must be tracked first") };
-        let quoted = |column: Option<&Column>| column.map(|column| quote_identifier(&column.name));
-        let pairs = by.iter().map(|(by, to)| quoted(child.column(by)).zip(quoted(parent.column(to))));
-        let Some((scope, pairs)) = quoted(parent.scope_column()).zip(pairs.collect()) else {
+        let columns = by.iter().map(|(by, to)| child.column(by).zip(parent.column(to))).collect::<Option<Vec<_>>>();
+        let Some((scope, columns)) = parent.scope_column().zip(columns) else {
             return unfit("and needs the columns that lead there");
         };
+        let quoted = |column: &Column| quote_identifier(&column.name);
+        let pairs = columns.iter().map(|(by, to)| Ok((quoted(by), quoted(to), catalog::equality_of(to.base.0)?)));
+        let (scope, pairs) = (quoted(scope), pairs.collect::<Result<_>>()?);
         let kinship = Kinship { child: child.table, parent: parent.table, scope, pairs };
         Ok(Some(Family { child, parent, by, kinship }))
     }
@@ -59,6 +63,14 @@ impl<'a> Family<'a> {
         }
         let message = format!("table {partition} has a row without the scope of its parent");
         Err(Error::new(state::CHECK, message).hint("Fill its column gundb_scope, or insert the rows instead.").into())
+    }
+
+    /// Returns true if the parent that the table shows may be a stranger, while a child's own waits for that key. A
+    /// parent that moves takes only its own children, in replica mode.
+    fn may_have_pending_parent(&self, part: &Tracked) -> Result<bool> {
+        // SAFETY: a variable of this process.
+        let is_moved = unsafe { pg_sys::SessionReplicationRole } == pg_sys::SESSION_REPLICATION_ROLE_REPLICA as i32;
+        Ok(!is_moved && catalog::late_streams(self.parent.table)?.iter().any(|late| Some(*late) == part.id().scope))
     }
 
     fn referring(&self) -> impl Iterator<Item = &Column> {
@@ -106,9 +118,17 @@ pub unsafe fn with_scope(trigger: &pg_sys::TriggerData) -> Result<pg_sys::HeapTu
         let (old, new) = (old.map(row), row(new));
         // A parent that moves finds the children that it has had before.
         let is_new = old.as_ref().is_none_or(|old| !family.referring().all(|column| is_same(column, old, &new)));
-        let scope = match family.kinship.scope_of_parent(values(family.referring(), &new), is_new)? {
-            Some(of_parent) => of_parent,
-            None => child.scope_of(old.as_ref().unwrap_or(&new))?,
+        let before = old.as_ref().unwrap_or(&new);
+        let scope = match (
+            family.kinship.scope_of_parent(values(family.referring(), &new), is_new)?,
+            child.scope_of(before)?,
+        ) {
+            (Some(other), own)
+                if is_new || other != own && !family.may_have_pending_parent(&child.part_of(before)?)? =>
+            {
+                other
+            }
+            (_, own) => own,
         };
         let mut number = partition.as_ref().map_or(column.place, |partition| partition.place(column.place)) as i32 + 1;
         let (mut value, mut is_null) = (scope.as_deref().map_or(Datum::null(), ret::text), scope.is_none());
@@ -140,8 +160,19 @@ pub unsafe fn follow(parent: &Tracked, old: &Row, new: &Row) -> Result<()> {
     }
     // SAFETY: as above.
     let scope = unsafe { parent.scope_of(old)? };
+    let is_unplaced = scope.is_none() && parent.scoping().is_some_and(|it| it.parent.is_some());
+    if !is_unplaced && parent.all_columns().any(|column| column.is_series) {
+        let message = format!("cannot move a row of table {} to another scope", catalog::quoted_table(parent.table)?);
+        let detail = "The counters of other sites in its series would begin again, and give numbers twice.";
+        return Err(Error::new(state::FEATURE_NOT_SUPPORTED, message).detail(detail).into());
+    }
     for child in of(parent)? {
         let Some(family) = Family::of(&child)? else { continue };
+        if !is_unplaced && !hidden::ranges(&child)?.is_empty() {
+            let message =
+                format!("the hidden rows of table {} stay in their scope", catalog::quoted_table(child.table)?);
+            warning_with_hint(message, "If this row has children there, update them at a site that shows them.")?;
+        }
         family.kinship.lock_parent(values(family.referred(), new))?;
         family.touch_children(values(family.referred(), new), scope.as_deref())?;
     }

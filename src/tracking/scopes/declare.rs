@@ -3,13 +3,16 @@
 use crate::apply::in_replica_mode;
 use crate::catalog::{self, QualifiedName, SCOPE_COLUMN, TABLE_SCOPED};
 use crate::error::{Error, Result, state};
+use crate::pg::boundary;
 use crate::pg::{partition, spi};
-use crate::tracking::declarations::Scoping;
+use crate::tracking::blank;
+use crate::tracking::declarations::{Declarations, Scoping};
 use crate::tracking::options::definitions;
 use crate::tracking::scopes::children::{self, Family};
 use crate::tracking::scopes::choice::Choice;
 use crate::tracking::scopes::streams;
 use crate::tracking::table::{self, Tracked};
+use crate::view::lock;
 use gundb_core::SiteId;
 use pgrx::pg_sys::{self, Oid};
 
@@ -18,13 +21,45 @@ pub fn begin(table: Oid, stream: &str, origin: SiteId, choice: Option<&Choice>) 
     let place = catalog::qualified_name(table)?;
     let Some(choice) = choice else {
         if definitions::for_each_table(&place.schema)?.scope.is_none() {
-            return Ok(());
+            return refuse_child_in_other_schema(table);
         }
         let hint = "Use gundb.track_schema() at the site that begins tables, which asks for the scopes of each.";
         return Err(unfit(table, "its schema has scopes")?.hint(hint).into());
     };
+    if !Declarations::read(stream)?.layouts_of_others(Some(origin))?.is_empty() {
+        refuse_gain(table, None, Some(choice))?;
+    }
     let Some(scoping) = scoping(table, origin, choice, |name| name.to_owned())? else { return Ok(()) };
     declare(table, stream, &scoping)
+}
+
+fn refuse_child_in_other_schema(table: Oid) -> Result<()> {
+    let has_scopes = !catalog::defined_keys(TABLE_SCOPED)?.is_empty();
+    for reference in if has_scopes { catalog::references_of(table)? } else { Vec::new() } {
+        if table::find(reference.parent)?.is_some_and(|parent| parent.is_divided()) {
+            let why = format!("it refers to {}, which has scopes", catalog::quoted_table(reference.parent)?);
+            let hint = "Give it the option scope in gundb.track_schema(): a column, or false to send it to all sites.";
+            return Err(unfit(table, &why)?.hint(hint).into());
+        }
+    }
+    Ok(())
+}
+
+/// Raises an error if scopes are asked for a table whose history has none.
+pub fn refuse_gain(table: Oid, present: Option<&Scoping>, choice: Option<&Choice>) -> Result<()> {
+    if present.is_some() || choice.is_none_or(|choice| *choice == Choice::Everywhere) {
+        return Ok(());
+    }
+    Err(unfit(table, "it has a history without scopes")?.hint("The option stream gives it a new history.").into())
+}
+
+/// Keeps deliveries out of a table's scopes while its rows are compared with them.
+pub fn lock_scopes(tracked: &Tracked) -> Result<()> {
+    if !tracked.is_divided() {
+        return Ok(());
+    }
+    let locks = tracked.parts()?.into_iter().map(|part| part.stream_table().map(lock::appenders));
+    lock::briefly(&locks.collect::<Result<Vec<_>>>()?, || Ok(()))
 }
 
 pub fn scoping(
@@ -84,17 +119,17 @@ pub fn add_column(table: Oid, scoping: Option<&Scoping>) -> Result<()> {
 pub fn prepare(tracked: &Tracked) -> Result<()> {
     let Some(Scoping { group, parent, .. }) = tracked.scoping() else { return Ok(()) };
     spi::as_owner(catalog::lock_streams)?;
-    for other in catalog::scoped_with("group", group)? {
-        if table::of_stream(&other)?
-            .map(spi::owner_of)
-            .transpose()?
-            .is_some_and(|it| spi::owner_of(tracked.table).ok() != Some(it))
-        {
-            let why = format!("\"{other}\" of its group has another owner");
-            return Err(unfit(tracked.table, &why)?.hint("Give it that owner, or another group.").into());
+    if let Some(other) = with_other_owner(tracked.table, group)? {
+        let why = format!("\"{other}\" of its group has another owner");
+        return Err(unfit(tracked.table, &why)?.hint("Give it that owner, or another group.").into());
+    }
+    for part in tracked.parts()? {
+        if !catalog::is_history(part.stream_table()?)? && blank::has_written(part.stream_name())? {
+            let why = format!("stream \"{}\" has the name of one of its scopes", part.stream_name());
+            return Err(unfit(tracked.table, &why)?.hint("Copy its events to another stream, and drop it.").into());
         }
     }
-    streams::adopt_all(tracked)?;
+    streams::adopt_all(tracked, true)?;
     let Some(parent) = parent else { return Ok(()) };
     partition::lock_leaves(tracked.table, pg_sys::ShareRowExclusiveLock)?;
     if let Some(parent) = table::of_stream(parent)? {
@@ -142,7 +177,24 @@ pub fn after_migration(before: &Tracked, now: &Tracked, computed: &[String]) -> 
         Family::of(now)?;
     }
     children::of(now)?.iter().try_for_each(|child| Family::of(child).map(drop))?;
-    streams::adopt_all(now)
+    let Some(other) = now.scoping().map(|it| with_other_owner(now.table, &it.group)).transpose()?.flatten() else {
+        return streams::adopt_all(now, true);
+    };
+    let message =
+        format!("table {} has another owner than \"{other}\" of its group", catalog::quoted_table(now.table)?);
+    boundary::warning_with_hint(message, "Give them one owner. Their scopes keep the former one until then.")?;
+    streams::adopt_all(now, false)
+}
+
+/// Returns the own stream of a table in the group whose owner is not that of this table.
+fn with_other_owner(table: Oid, group: &str) -> Result<Option<String>> {
+    let owner = spi::owner_of(table)?;
+    for other in catalog::scoped_with("group", group)? {
+        if table::of_stream(&other)?.map(spi::owner_of).transpose()?.is_some_and(|it| it != owner) {
+            return Ok(Some(other));
+        }
+    }
+    Ok(None)
 }
 
 fn unfit(table: Oid, why: &str) -> Result<Error> {

@@ -87,15 +87,20 @@ pub fn adopt_arrived(history: Oid, name: &str) -> Result<()> {
     tables.first().map_or(Ok(()), |table| adopt(history, name, *table))
 }
 
-/// Makes the streams of a table's scopes follow its owner and its row security.
-pub fn adopt_all(tracked: &Tracked) -> Result<()> {
-    tracked.parts()?.iter().try_for_each(|part| adopt(part.stream_table()?, part.stream_name(), tracked.table))
+/// Makes the streams of a table's scopes follow its row security, and perhaps its owner.
+pub fn adopt_all(tracked: &Tracked, with_owner: bool) -> Result<()> {
+    let follow = if with_owner { adopt } else { protect };
+    tracked.parts()?.iter().try_for_each(|part| follow(part.stream_table()?, part.stream_name(), tracked.table))
 }
 
 fn adopt(history: Oid, name: &str, table: Oid) -> Result<()> {
     if !catalog::is_history(history)? || spi::owner_of(history)? != spi::owner_of(table)? {
         catalog::adopt_history(history, table)?;
     }
+    protect(history, name, table)
+}
+
+fn protect(history: Oid, name: &str, table: Oid) -> Result<()> {
     let is_new = stream::of_table(history)?.is_some_and(|stream| stream.by_key_but_updates.is_none());
     if is_new {
         catalog::index_history(history)?;

@@ -235,7 +235,7 @@ def hooks(
         return _tables(connection)
 
     def name(name: str | None, type_: Any, parents: MutableMapping[Any, Any]) -> bool:
-        if type_ == "schema" and name == SCHEMA:
+        if (type_, name) in (("schema", SCHEMA), ("column", "gundb_scope")):
             return False
         schema = parents.get("schema_name")
         if schema == SCHEMA or (type_ == "table" and (schema, name) in ours()):

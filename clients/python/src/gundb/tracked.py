@@ -72,6 +72,14 @@ class Tracked:
     """Queries that should return no rows, by name."""
     history: str | None = None
     """Name of the history's table, with ``%`` for that of the stream. It is read when tracking begins."""
+    scope: str | Literal[False] | None = None
+    """Column that names each row's scope, or False for a table that goes to all sites in a schema with scopes."""
+    group: str | None = None
+    """First half of the names of the scopes' streams."""
+    parent: str | None = None
+    """Table from which the rows have their scopes, if no single foreign key says so."""
+    by: Sequence[str] | None = None
+    """Columns that refer to the parent."""
 
     def __post_init__(self) -> None:
         for option, value in _renamed(self, lambda name: name).items():
@@ -81,7 +89,7 @@ class Tracked:
 def _renamed(options: Tracked, new: Callable[[str], str | None]) -> dict[str, Any]:
     """Returns the options that name columns, with new names. Leaves out whatever needs a column that gets None."""
     found: dict[str, Any] = {}
-    for option in ("sum", "exclude", "series", "quiet", "home_columns"):
+    for option in ("sum", "exclude", "series", "quiet", "home_columns", "by"):
         if (names := getattr(options, option)) is not None and not (option == "quiet" and isinstance(names, bool)):
             found[option] = [column for name in list_of_names(names, option) if (column := new(name)) is not None]
     for option in ("tied", "unique"):
@@ -89,6 +97,8 @@ def _renamed(options: Tracked, new: Callable[[str], str | None]) -> dict[str, An
             if any(isinstance(group, str) for group in groups):
                 raise DeclarationError(f"{option} is a list of lists of names: {option}=[['a', 'b']]")
             found[option] = [columns for group in groups if None not in (columns := [new(name) for name in group])]
+    if options.scope:
+        found["scope"] = new(options.scope)
     if options.references is not None:
         found["references"] = {column: table for name, table in options.references.items() if (column := new(name))}
     if isinstance(options.home, Mapping):
@@ -99,7 +109,7 @@ def _renamed(options: Tracked, new: Callable[[str], str | None]) -> dict[str, An
 def _shown(options: Tracked) -> dict[str, Any]:
     """Returns the options that are set and that only ``gundb.table_options`` shows, in its form."""
     return {
-        option: sorted(value) if isinstance(value, list) else value
+        option: sorted(value) if isinstance(value, list) and option != "by" else value
         for option, value in asdict(options).items()
         if value is not None and option not in ("sum", "exclude", "stream", "sequence", "history")
     }

@@ -143,6 +143,8 @@ pub struct Conflict {
     /// The write that the row shows.
     pub winner: Side,
     pub other: Side,
+    /// The stream of both writes, if that is a scope of the table.
+    pub scope: Option<String>,
 }
 
 /// One write of a conflict.

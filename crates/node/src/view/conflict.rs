@@ -33,11 +33,18 @@ impl Edge {
             for one in conflicts(&view.shape.folds, &events, &contexts) {
                 let column = Some(view.parsed.fold_name(one.column).to_owned());
                 let (winner, other) = (side(one.winner, one.winner_value)?, side(one.other, one.other_value)?);
-                found.push(Conflict { kind: "lww".to_owned(), key: key.clone(), column, winner, other });
+                found.push(Conflict { kind: "lww".to_owned(), key: key.clone(), column, winner, other, scope: None });
             }
             for one in delete_conflicts(&events, &contexts) {
                 let (winner, other) = (side(one.event, None)?, side(one.delete, None)?);
-                found.push(Conflict { kind: "delete".to_owned(), key: key.clone(), column: None, winner, other });
+                found.push(Conflict {
+                    kind: "delete".to_owned(),
+                    key: key.clone(),
+                    column: None,
+                    winner,
+                    other,
+                    scope: None,
+                });
             }
             contexts.check().and_then(|()| go_on())
         };

@@ -37,7 +37,12 @@ pub struct Choice {
 type Rewrite = std::result::Result<Statement, String>;
 
 pub fn plan(site: &dyn Inspect, choice: &Choice, actor: &str) -> Result<Plan> {
-    let table = site.table(&choice.table)?;
+    let mut table = site.table(&choice.table)?;
+    if table.tracked_key.is_some() {
+        let mut of_row = site.conflicts(&table, Some(&choice.key))?.into_iter();
+        let scope = of_row.find(|one| [one.winner.id, one.other.id].contains(&choice.chosen)).and_then(|one| one.scope);
+        table.stream = scope.unwrap_or(table.stream);
+    }
     let chosen_event = event(site, &table.stream, choice.chosen, DATA_CHARS_MAX)?;
     // Counted before the row is read, so that the append fails if an event arrives in between.
     let version = chosen_event.key.as_deref().map(|key| site.version(&table.stream, key)).transpose()?;

@@ -105,6 +105,9 @@ async fn shop_gets_and_writes_only_its_rows() {
     heal(&north).await;
     until(&north, "SELECT code IS NULL FROM sale WHERE id = 'twin'").await;
     until_says(hub, "SELECT reason FROM gundb.pending", "a row of another scope has its key").await;
+    north.run("INSERT INTO line VALUES ('stays', 'e')").await;
+    until_says(hub, LINES, "stays:north").await;
+    assert_eq!(hub.value("UPDATE line SET sale = sale WHERE id = 'stays' RETURNING gundb_scope").await, "north");
     north.run("TRUNCATE sale CASCADE").await;
     until(hub, "SELECT count(*) = 0 FROM gundb.pending").await;
     until_says(hub, SALES, "[e:east:1 n:east:2 secret:south:2]").await;

@@ -217,13 +217,14 @@ impl Inspect for Database {
             }
         };
         let statement = format!(
-            "SELECT kind, key, \"column\", gundb.id_of(winner)::text, winner_value, gundb.id_of(other)::text, other_value
-               FROM ({found}) c"
+            "SELECT kind, key, \"column\", gundb.id_of(winner)::text, winner_value, gundb.id_of(other)::text, other_value, s.name
+               FROM ({found}) c LEFT JOIN gundb.stream_table s ON s.stream = gundb.stream_of(winner)"
         );
         self.all(&statement, &[Value::Text(&table.name), Value::Maybe(key)], |row| {
             let side = |at| Ok::<_, crate::Error>(Side { id: row.parsed(at)?, value: row.owned(at + 1)? });
             let (kind, key) = (row.parsed(0)?, row.parsed(1)?);
-            Ok(Conflict { kind, key, column: row.owned(2)?, winner: side(3)?, other: side(5)? })
+            let scope = row.owned(7)?.filter(|stream| *stream != table.stream);
+            Ok(Conflict { kind, key, column: row.owned(2)?, winner: side(3)?, other: side(5)?, scope })
         })
     }
 }

@@ -104,8 +104,11 @@ pub fn page(viewer: &Viewer, found: &Found, age: Age, query: &str) -> Markup {
 
 impl Listed {
     pub fn of(site: &dyn Inspect, table: &Table, conflicts: Vec<Conflict>) -> Result<Vec<Listed>> {
-        let ids: Vec<Uuid> = conflicts.iter().flat_map(|one| [one.winner.id, one.other.id]).collect();
-        let events = if ids.is_empty() { Vec::new() } else { site.events(&table.stream, &ids, 0)? };
+        let mut events = Vec::new();
+        for some in conflicts.chunk_by(|a, b| a.scope == b.scope) {
+            let ids: Vec<Uuid> = some.iter().flat_map(|one| [one.winner.id, one.other.id]).collect();
+            events.extend(site.events(some[0].scope.as_ref().unwrap_or(&table.stream), &ids, 0)?);
+        }
         let events: BTreeMap<Uuid, ReadEvent> = events.into_iter().map(|event| (event.id, event)).collect();
         let mut of_row: BTreeMap<String, u64> = BTreeMap::new();
         for conflict in conflicts.iter().filter(|_| table.tracked_key.is_some()) {

@@ -1,0 +1,16 @@
+"""Lives random lives of a hub and two shops with scopes."""
+
+import sys
+from collections.abc import Sequence
+
+from storm.lives import main
+from storm.scopes.world import Fault, World
+
+
+def describe(worlds: Sequence[World]) -> str:
+    return ", ".join(
+        f"{sum(one.done[action] for one in worlds)} times {action}" for action in ("move", "forget", "grant", "restore")
+    )
+
+
+sys.exit(main("scopes", lambda seed, servers, _: World(seed, servers), Fault, describe))
