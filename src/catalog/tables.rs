@@ -163,7 +163,8 @@ pub fn create_stream_table(name: &str, place: &QualifiedName, kind: StreamKind) 
     let (stream, on_hlc) = (quote_literal(name), format!("CREATE INDEX ON {table} (hlc)"));
     // Programs may name a stream's index in ON CONFLICT. Only gundb writes a history, so a hash can stand for the run.
     // The keys of one table in a scope have a prefix, which is a range only in the order of bytes.
-    let class = if kind == StreamKind::History && name.contains('/') { "pg_catalog.text_pattern_ops" } else { "" };
+    let class =
+        if kind == StreamKind::History && place.table.contains('/') { "pg_catalog.text_pattern_ops" } else { "" };
     let run = match kind {
         StreamKind::Events => "site, ((lane::bigint) >> 16)",
         StreamKind::History => "pg_catalog.uuid_hash_extended(site, (lane::bigint) >> 16)",

@@ -84,7 +84,9 @@ impl Reach {
             tracking::refusal::refuse_stranger(stream.table)?;
             let divided = if scoped.contains(&stream.name) { table_of_stream(&stream.name)? } else { None };
             if let Some(tracked) = divided.filter(|it| it.is_divided()) {
-                let has_key = !places_of(&log, &tracked, &tracked.with_prefix(key.to_owned()))?.is_empty();
+                let places = places_of(&log, &tracked, &tracked.with_prefix(key.to_owned()))?.len();
+                warn_of_namesakes(&tracked, key, places)?;
+                let has_key = places > 0;
                 if is_chosen && !has_key {
                     return Err(in_no_scope(&tracked, key));
                 }
@@ -312,6 +314,18 @@ pub fn stream_table(name: &str) -> Result<StreamTable> {
 /// Returns the table that a stream tracks here, or has tracked.
 pub fn table_of_stream(stream: &str) -> Result<Option<Rc<Tracked>>> {
     untracked::table_of_stream(stream)?.map_or_else(|| tracked_by(stream), untracked::describe)
+}
+
+/// Warns if a key that is to be forgotten may name different rows in several scopes.
+pub fn warn_of_namesakes(tracked: &Tracked, key: &str, places: usize) -> Result<()> {
+    let with_prefix = tracked.with_prefix(key.to_owned());
+    if places < 2 || catalog::late_stamps(tracked.table.into(), [with_prefix.as_str()].into_iter())?.is_empty() {
+        return Ok(());
+    }
+    crate::pg::boundary::warning_with_hint(
+        format!("several scopes have a row \"{with_prefix}\", and the order covers them all"),
+        "To forget only one, give gundb.forget its scope's stream. gundb.restore_forgotten takes an order back.",
+    )
 }
 
 /// Returns the streams that need an order for a row, each with the key that it has there. Of a table with scopes, these

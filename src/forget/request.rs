@@ -5,7 +5,7 @@ use crate::error::{Error, Result, state};
 use crate::forget::lives::Lives;
 use crate::forget::log::Database;
 use crate::forget::reach::{Reparented, stream_table};
-use crate::forget::reach::{in_no_scope, places_of, table_of_stream};
+use crate::forget::reach::{in_no_scope, places_of, table_of_stream, warn_of_namesakes};
 use crate::forget::referring;
 use crate::log::run;
 use crate::monitoring::reads_all_of;
@@ -167,6 +167,7 @@ fn in_scopes(table: StreamTable, target: Target) -> Result<Vec<(StreamTable, Tar
     if places.is_empty() {
         return Err(in_no_scope(&tracked, key));
     }
+    warn_of_namesakes(&tracked, key, places.len())?;
     places.into_iter().map(|(stream, key)| Ok((stream, Target::of(Some(&key), Vec::new())?))).collect()
 }
 

@@ -162,13 +162,14 @@ unsafe fn has_all_keys(index: &Index) -> bool {
 }
 
 /// Returns whether an index sorts its columns in ascending order, by the collation and default operator class of the
-/// table's columns. Texts may also be in the order of their bytes.
+/// table's columns. The keys of a scope may also be in the order of their bytes.
 unsafe fn ascends(relation: pg_sys::Relation, index: &Index) -> bool {
     let ascends = |(at, number): (usize, &i16)| unsafe {
         let Some(column) = usize::try_from(*number).ok().and_then(|number| number.checked_sub(1)) else { return true };
         let column = &*relation::attribute((*relation).rd_att, column);
         let types = pg_sys::lookup_type_cache(column.atttypid, pg_sys::TYPECACHE_BTREE_OPFAMILY as i32);
-        [(*types).btree_opf, BYTEWISE].contains(&*(*index.relation).rd_opfamily.add(at))
+        let (family, name) = (*(*index.relation).rd_opfamily.add(at), &(*(*relation).rd_rel).relname.data);
+        (family == (*types).btree_opf || family == BYTEWISE && name.contains(&(b'/' as std::ffi::c_char)))
             && *(*index.relation).rd_indcollation.add(at) == column.attcollation
             && *(*index.relation).rd_indoption.add(at) & pg_sys::INDOPTION_DESC as i16 == 0
     };

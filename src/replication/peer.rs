@@ -395,7 +395,8 @@ fn warn_if_wider(role: &str, former: Option<Grant>, new: &Grant) -> Result<()> {
     let Some(code) = catalog::invitation_with_role(role)?.map(|invitation| invitation.terms) else { return Ok(()) };
     let former = former.unwrap_or(Grant { push: code.push, pull: code.pull, accepts_any: code.accepts_any });
     let wider = |verb: &str, old: &[String], new: &[String]| {
-        let is_within = Filter::parse(new).ok()?.is_within(&Filter::parse(old).ok()?);
+        let only_loses = old.iter().filter(|pattern| pattern.starts_with('!') || new.contains(pattern)).eq(new);
+        let is_within = only_loses || Filter::parse(new).ok()?.is_within(&Filter::parse(old).ok()?);
         (!is_within).then(|| format!("{verb} {{{}}}, not only {{{}}}", new.join(","), old.join(",")))
     };
     let relays = (new.accepts_any && !former.accepts_any).then(|| "send the events of other sites".to_owned());

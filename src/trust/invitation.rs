@@ -52,6 +52,13 @@ fn invite(terms: Terms, address: Option<String>, valid_ms: Option<u64>) -> Resul
     if terms.name == own {
         return decide(|keys| gundb_trust::invite(keys, &own, &terms, None, None, Invitation::VALID_MS));
     }
+    if terms.pull.iter().any(|pattern| pattern == "!*/*")
+        && !catalog::tracked_tables()?.is_empty()
+        && catalog::defined_keys(catalog::TABLE_SCOPED)?.is_empty()
+    {
+        let hint = "Tables get scopes from the option scope of gundb.track_schema().";
+        crate::pg::boundary::warning_with_hint(format!("no table has scopes, so {} gets all rows", terms.name), hint)?;
+    }
     let present = catalog::find_peer(&terms.name)?;
     let role = format!("gundb_{}", terms.name);
     let as_role = address.as_deref().and_then(|address| with_user(address, &role));

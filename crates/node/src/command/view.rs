@@ -398,7 +398,7 @@ fn conflicts(context: &mut Context, name: &str, key: Option<&str>) -> Result<()>
         Some(url) => Database::open(url).and_then(|site| site.conflicts(&site.table(name)?, key))?,
         None => Edge::open_to_read(&context.store, context.options)?.view_conflicts(name, key, &|| Ok(()))?,
     };
-    let row = |Conflict { kind, key, column, winner, other }| {
+    let row = |Conflict { kind, key, column, winner, other, .. }| {
         let sides = [winner, other].into_iter().flat_map(|side| [json!(side.value), json!(side.id)]);
         [json!(kind), json!(key), json!(column)].into_iter().chain(sides).collect()
     };
