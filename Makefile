@@ -351,13 +351,18 @@ extensions: $(VERSIONS:%=extension-%)
 $(VERSIONS:%=extension-%): extension-%: setup
 	@tests/extension.sh install target/pg/$*/bin/pg_config test
 
-bench: bench-$(or $(NAME),all) ## The main benchmarks, or one: NAME=instructions, append, replication, tpcb, queries, tables, clashes, edge, import, forget, retention, self-check, advice, console, growth, epochs, fleet, rest
+bench: bench-$(or $(NAME),all) ## The main benchmarks, or one: NAME=instructions, append, replication, tpcb, queries, tables, scopes, clashes, edge, import, forget, retention, self-check, advice, console, growth, epochs, fleet, rest
 
 bench-%:
 	@echo "unknown NAME=$*; make help lists the benchmarks" >&2; exit 2
 
 .PHONY: bench-all bench-clashes
 bench-clashes: compare-tables
+
+.PHONY: bench-scopes
+bench-scopes: setup ## A hub with 300 scopes of 30 tables
+	@tests/extension.sh install target/pg/15/bin/pg_config release
+	@benches/scopes.sh
 
 bench-all: setup ## Every benchmark, and one table of all ratios with their targets (35 minutes once built)
 	@tests/setup.sh bench

@@ -132,6 +132,9 @@ async fn follower_that_was_cut_off_runs_each_step_among_its_events() {
     has(north.rows(HEALTH).await.concat().concat(), "The statement: ALTER TABLE product ALTER label SET NOT NULL");
     has(hub.rows(HEALTH).await.concat().concat(), "CRITICAL Site north cannot follow");
     has(pair.at(0).says(&["schema", "status"]), "contains null values");
+    let (web, browser, cookie) = super::console::log_in_at(&pair.at(0));
+    has(browser.page("/tables", &cookie), "Schema: step 5");
+    drop(web);
     pair.assert_data_flows().await;
 
     north.run("SELECT gundb.follow_schema('hub', 'shop', until => 5)").await;

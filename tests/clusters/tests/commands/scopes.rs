@@ -1,6 +1,8 @@
 //! A hub with two shops, each of which has joined with its own scope.
 
 use super::Store;
+use super::browser::button;
+use super::console::log_in_at;
 use super::world::has;
 use crate::retention::SETTINGS;
 use crate::scripted::until;
@@ -181,4 +183,19 @@ async fn device_that_names_the_keys_of_another_scope_changes_nothing_there() {
     );
     assert_eq!(firm.hub.number("SELECT sum(differing) FROM gundb.self_check()").await, 0);
     until_says(&firm.hub, "SELECT message FROM gundb.health", "its key is not TABLE/KEY").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn console_settles_a_conflict_within_a_scope() {
+    let firm = Firm::new(SCOPES).await;
+    let north = firm.shop("north", "north").await;
+    cut(&north).await;
+    north.run("UPDATE sale SET code = 'shop'").await;
+    firm.hub.run("UPDATE sale SET code = 'office' WHERE id = 'n'").await;
+    heal(&north).await;
+    until_says(&firm.hub, CONFLICTS, "lww scope/north n").await;
+    let (_web, browser, cookie) = log_in_at(&firm.at("hub"));
+    let keep = button(&browser.page("/row?table=sale&key=n", &cookie), "Keep this");
+    assert_eq!(browser.run(&keep, &cookie).status, 200);
+    until(&north, "SELECT count(*) = 0 FROM gundb.conflict").await;
 }

@@ -217,8 +217,10 @@ impl Inspect for Database {
             }
         };
         let statement = format!(
-            "SELECT kind, key, \"column\", gundb.id_of(winner)::text, winner_value, gundb.id_of(other)::text, other_value, s.name
-               FROM ({found}) c LEFT JOIN gundb.stream_table s ON s.stream = gundb.stream_of(winner)"
+            "SELECT kind, key, \"column\", gundb.id_of(winner)::text, winner_value, gundb.id_of(other)::text, other_value,
+                    (SELECT pg_catalog.jsonb_object_agg(gundb.stream_id(name), name) FROM gundb.stream_table)
+                        ->> gundb.stream_of(winner)::text
+               FROM ({found}) c"
         );
         self.all(&statement, &[Value::Text(&table.name), Value::Maybe(key)], |row| {
             let side = |at| Ok::<_, crate::Error>(Side { id: row.parsed(at)?, value: row.owned(at + 1)? });
