@@ -126,7 +126,7 @@ class World:
         sale = f"INSERT INTO app.sale VALUES ({key}, '{scope}', 'mark-{scope}', NULL, 1)"
         self.totals.pop(key, None)
         statements = dice.shuffled("order", [sale, *self.children(key, f"'{scope}'")])
-        if self.write(site, "; ".join([*statements, self.marking(key)])) and not is_taken:
+        if self.write(site, "; ".join(statements)) and not is_taken:
             self.totals[key] = 1
 
     def marking(self, sale: int) -> str:
