@@ -82,12 +82,13 @@ fn pairs(histories: &Histories, clashes: Vec<(String, Holder)>) -> Result<Vec<Pa
     let layouts = declarations.shared_layouts();
     let own = own_sites()?;
     let mut pairs = Vec::new();
-    for (waiting, Holder { constraint, key: holder, is_foreign, .. }) in clashes {
+    for (waiting, Holder { constraint, key: holder, foreign, .. }) in clashes {
         let columns = columns(histories.tracked, constraint, None)?;
         let claim =
             |key: String| -> Result<_> { Ok((histories.of(&key)?.row().and_then(|row| row.claim(&columns)), key)) };
         // Between scopes the row that is there stays, since a time can be forged, and its key is not told.
-        let mut claims = [claim(waiting.clone())?, if is_foreign { (None, String::new()) } else { claim(holder)? }];
+        let mut claims =
+            [claim(waiting.clone())?, if foreign.is_some() { (None, String::new()) } else { claim(holder)? }];
         claims.sort();
         let declared = histories.tracked.declared_constraint(constraint)?;
         let mut authors = claims.iter().filter_map(|(claim, _)| Some(claim.as_ref()?.since.site));
@@ -189,12 +190,13 @@ fn confirmed(
     clashes: Vec<(String, Holder)>,
 ) -> Result<Vec<(String, Holder)>> {
     let is_hub = tracked.scoping().is_some() && streams::is_hub(tracked)?;
-    let late = catalog::late_stamps(tracked.table.into(), clashes.iter().map(|(_, holder)| holder.key.as_str()))?;
+    let late = catalog::late_stamps(tracked.id(), clashes.iter().map(|(_, holder)| holder.key.as_str()))?;
     with_writer(tracked, Triggers::None, |writer| {
         let mut confirmed = Vec::new();
         for (key, holder) in clashes {
-            if holder.is_foreign {
-                confirmed.extend((is_hub && !late.contains_key(&holder.key)).then_some((key, holder)));
+            if let Some(part) = holder.foreign {
+                let stays = is_hub && catalog::late_stamps(part, [holder.key.as_str()].into_iter())?.is_empty();
+                confirmed.extend(stays.then_some((key, holder)));
                 continue;
             }
             let mut is_unchanged = || {

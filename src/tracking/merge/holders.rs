@@ -24,8 +24,8 @@ pub struct Holder {
     /// Number of the constraint.
     pub constraint: usize,
     pub key: String,
-    /// True if the row is in another scope.
-    pub is_foreign: bool,
+    /// The part of the row, if that is another scope.
+    pub foreign: Option<crate::catalog::PartId>,
     pub place: ItemPointerData,
     /// True if another open transaction has inserted, changed or deleted the row.
     pub is_busy: bool,

@@ -388,8 +388,9 @@ impl<'a> Writer<'a> {
                     let (other, place) = (target.row(target.other_slot), (*target.other_slot).tts_tid);
                     if !self.content.has_same_key(&new, &other) {
                         self.busy = self.busy.or_else(|| is_busy.then(|| Busy::of(target.other_slot, None)));
-                        let (key, is_foreign) = (self.content.key(&other)?, !self.tracked.has_row(&other)?);
-                        found.push(Holder { constraint, key, is_foreign, place, is_busy });
+                        let foreign =
+                            if self.tracked.has_row(&other)? { None } else { Some(self.tracked.part_of(&other)?.id()) };
+                        found.push(Holder { constraint, key: self.content.key(&other)?, foreign, place, is_busy });
                     }
                     Ok(())
                 })?;
