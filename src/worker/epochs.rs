@@ -2,14 +2,12 @@
 //! rarely. Old epochs are thinned along with the latter.
 
 use crate::catalog;
-use crate::error::{Error, Result, state};
+use crate::error::Result;
 use crate::log::{epoch, run};
-use crate::pg::boundary;
-use crate::worker::transaction::transaction;
+use crate::worker::chore::chore;
 use gundb_core::Hlc;
 use gundb_core::epochs::hourly_before;
 use gundb_site::Timer;
-use pgrx::PgLogLevel;
 use std::time::{Duration, Instant};
 
 /// Intervals between searches for runs with many rows, and for runs with at least some.
@@ -44,25 +42,20 @@ impl Packing {
         let is_seldom = self.some_at <= begun;
         let rows_min = if is_seldom { SOME } else { MANY };
         let hourly_before = Hlc::new(hourly_before(run::now_ms()), 0).unwrap_or(Hlc::MIN);
-        let packed = transaction(|| match catalog::find_extension()? {
+        let packed = chore("compact stored clocks", || match catalog::find_extension()? {
             Some(_) => Ok(epoch::pack(rows_min)? || is_seldom && epoch::thin(hourly_before)?),
             None => Ok(false),
-        });
+        })?;
         match packed {
             // A large backlog takes at most a fifth of the time, as after an update from a release that packed nothing.
-            Ok(true) => self.at = Instant::now() + Timer::rest(begun.elapsed(), 4),
-            Ok(false) => {
+            Some(true) => self.at = Instant::now() + Timer::rest(begun.elapsed(), 4),
+            Some(false) => {
                 self.at = begun + EVERY;
                 if is_seldom {
                     self.some_at = begun + SELDOM;
                 }
             }
-            Err(trouble) => {
-                self.at = begun + SELDOM;
-                let error =
-                    Error::new(state::COMPLETED, format!("gundb: cannot compact stored clocks: {}", trouble.message));
-                boundary::report(PgLogLevel::LOG, error)?;
-            }
+            None => self.at = begun + EVERY,
         }
         Ok(())
     }
