@@ -117,14 +117,15 @@ impl Keep {
     /// Returns true if all that a view reads stays, so that an order changes none of its rows.
     pub fn spares(&self, view: &View) -> bool {
         view::paths(view).iter().all(|(read, _)| {
-            !matches!(read.root, Root::Data | Root::Meta | Root::Key)
-                || self.given.iter().any(|kept| kept.root == read.root && read.steps.starts_with(&kept.steps))
+            !matches!(read.root.field(), Root::Data | Root::Meta | Root::Key)
+                || self.given.iter().any(|kept| kept.root == read.root.field() && read.steps.starts_with(&kept.steps))
         })
     }
 
     /// Returns true if something stays that a view reads.
     pub fn feeds(&self, view: &View) -> bool {
-        let overlap = |a: &Path, b: &Path| a.root == b.root && a.steps.iter().zip(&b.steps).all(|(a, b)| a == b);
+        let overlap =
+            |a: &Path, b: &Path| a.root == b.root.field() && a.steps.iter().zip(&b.steps).all(|(a, b)| a == b);
         view::paths(view).iter().any(|(read, _)| self.given.iter().any(|kept| overlap(kept, read)))
     }
 
@@ -168,6 +169,7 @@ fn path(text: &str) -> Result<Path, String> {
             Err("an array stays as a whole or not at all".to_owned())
         }
         Root::Data | Root::Meta | Root::Key => Ok(path),
+        Root::Table | Root::Row => Err("a key stays as a whole, by @key, or not at all".to_owned()),
         Root::Type | Root::Id | Root::Site | Root::Hlc => Err("type, id, site and time always stay".to_owned()),
     }
 }

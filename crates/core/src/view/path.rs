@@ -1,4 +1,4 @@
-//! Paths to values in events: `['-'] [@key|@type|@id|@site|@hlc|@meta .] segment ('.' segment | '[' n ']')*`.
+//! Paths to values in events: `['-'] [@field .] segment ('.' segment | '[' n ']')*`.
 //!
 //! Invariant: a path leads to one value or to none. Arrays are not unwrapped, and there are no wildcards.
 
@@ -83,16 +83,29 @@ pub enum Root {
     Id,
     Site,
     Hlc,
+    /// The key up to its first slash. In a scope, that names a table.
+    Table,
+    /// The key after its first slash.
+    Row,
+}
+
+impl Root {
+    /// Returns the field of an event that has the value.
+    pub fn field(self) -> Root {
+        if matches!(self, Root::Table | Root::Row) { Root::Key } else { self }
+    }
 }
 
 /// Event fields that are named with `@`.
-const FIELDS: [(Root, &str); 6] = [
+const FIELDS: [(Root, &str); 8] = [
     (Root::Key, "key"),
     (Root::Type, "type"),
     (Root::Id, "id"),
     (Root::Site, "site"),
     (Root::Hlc, "hlc"),
     (Root::Meta, "meta"),
+    (Root::Table, "table"),
+    (Root::Row, "row"),
 ];
 
 /// The value of a column that stands for all of an event's data.
@@ -126,6 +139,8 @@ impl Path {
             Root::Data => event.data.at(&self.steps),
             Root::Meta => event.meta.at(&self.steps),
             Root::Key => text(event.key?),
+            Root::Table => text(event.key?.split_once('/')?.0),
+            Root::Row => text(event.key?.split_once('/')?.1),
             Root::Type => text(event.kind),
             Root::Id => text(&event.id.to_string()),
             Root::Site => text(&event.site.to_string()),

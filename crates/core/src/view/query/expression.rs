@@ -156,7 +156,7 @@ impl Expression {
 
 fn find<'a>(path: &Path, event: &EventView<'a>) -> Option<Value<'a>> {
     Some(match path.root {
-        Root::Data | Root::Meta => Value::Json(path.find(event)?),
+        Root::Data | Root::Meta | Root::Table | Root::Row => Value::Json(path.find(event)?),
         Root::Key => Value::Text(event.key?.into()),
         Root::Type => Value::Text(event.kind.into()),
         Root::Id => Value::Uuid(event.id),
