@@ -8,12 +8,14 @@
 //! | `schema`, `history` | the facts, from the catalog and from events |
 //! | `numbers` | series and sums |
 //! | `references` | references without foreign keys |
+//! | `scopes` | a scope column |
 
 mod history;
 mod numbers;
 mod profile;
 mod references;
 mod schema;
+mod scopes;
 
 use std::collections::BTreeSet;
 
@@ -71,6 +73,7 @@ pub fn advise(schema: &Schema) -> Profile {
         profile.unknown.extend((history.events < TIMES_MIN).then(|| name.clone()));
         profile.options.extend((options != TableOptions::default()).then(|| (name.clone(), options)));
     }
+    profile.notes.extend(scopes::note(schema));
     profile.notes.extend([HISTORY, OUTSIDE].map(str::to_owned));
     profile
 }

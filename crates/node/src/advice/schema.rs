@@ -33,6 +33,7 @@ pub struct Table {
     pub unique: Vec<Vec<String>>,
     /// True if a foreign key of another table refers to it.
     pub is_parent: bool,
+    /// The item of a FROM clause with its events; if it has scopes, with those in the largest.
     history_table: Option<String>,
     /// Properties by the names of columns.
     properties: Option<BTreeMap<String, String>>,
@@ -66,7 +67,12 @@ pub struct TableName {
 const TABLE: &str = "
     SELECT json_build_object(
         'name', c.relname, 'options', gundb.table_options(c.oid),
-        'history_table', (SELECT s.relid::regclass::text FROM gundb.stream_table s WHERE s.name = $2),
+        'history_table', coalesce(
+            (SELECT format('(SELECT id, site, xact, hlc, type, substr(key, %s) AS key, data, meta FROM ONLY %s WHERE key ^@ %L) s',
+                           length($2::text) + 2, t.relid::regclass, $2 || '/')
+               FROM gundb.scope s JOIN gundb.stream_table t ON t.name = s.stream
+              WHERE c.oid = ANY (s.tables::regclass[]) ORDER BY s.events DESC LIMIT 1),
+            (SELECT 'ONLY ' || s.relid::regclass::text FROM gundb.stream_table s WHERE s.name = $2)),
         'properties', (SELECT d.data->'columns' FROM gundb.definition d
                         WHERE d.key = $2 AND d.type = 'TableTracked' AND d.site = (SELECT gundb.site_id()) ORDER BY d.hlc DESC LIMIT 1),
         'is_parent', EXISTS (SELECT FROM pg_constraint k WHERE k.confrelid = c.oid AND k.conrelid <> c.oid),
@@ -152,7 +158,7 @@ impl Table {
                         CASE WHEN pg_column_size(data) < 1000 THEN data
                              ELSE (SELECT jsonb_object_agg(m.key, CASE WHEN length(value::text) < 80 THEN value ELSE to_jsonb(md5(value::text) || '.') END)
                                      FROM jsonb_each(data) m) END)::text
-               FROM (SELECT * FROM ONLY {history} WHERE key IS NOT NULL AND jsonb_typeof(data) = 'object' ORDER BY hlc DESC LIMIT {EVENTS_MAX}) e
+               FROM (SELECT * FROM {history} WHERE key IS NOT NULL AND jsonb_typeof(data) = 'object' ORDER BY hlc DESC LIMIT {EVENTS_MAX}) e
               ORDER BY hlc"
         );
         let properties = self.properties.take().unwrap_or_default();
