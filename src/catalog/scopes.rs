@@ -8,8 +8,7 @@ use gundb_core::StreamId;
 use pgrx::pg_sys::{self, Oid};
 use std::collections::BTreeSet;
 
-/// Type of the definition that gives a table scopes.
-pub const TABLE_SCOPED: &str = "TableScoped";
+pub use gundb_core::tracked::TABLE_SCOPED;
 
 /// A tracked table, or only one of its scopes.
 #[derive(Clone, Copy)]

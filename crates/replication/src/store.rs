@@ -139,6 +139,11 @@ pub trait Store {
         Ok(None)
     }
 
+    /// Returns the own streams of the tables that have scopes, each with its group.
+    fn scoped_tables(&self) -> Vec<(String, String)> {
+        Vec::new()
+    }
+
     /// Returns [`Window::all`] of this site.
     fn windows(&self) -> Result<Vec<Window>, Self::Error> {
         Ok(Vec::new())

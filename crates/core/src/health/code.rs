@@ -107,6 +107,7 @@ codes! {
     TableChoicesDiffer = "table_choices_differ", "Sites sum or exclude different columns of a table";
     ChangesUnsent = "changes_unsent", "No peer takes the changes of a table";
     ScopeNotSent = "scope_not_sent", "No peer sends a scope that this site holds";
+    OldStreamHeld = "old_stream_held", "A table has gained scopes, but its old stream is still in use";
     ScopesBypassed = "scopes_bypassed", "A site writes a table without its scopes";
     ColumnMissing = "column_missing", "A table lacks columns that another site has";
     ColumnSwapped = "column_swapped", "A name stands for different columns at two sites";

@@ -75,6 +75,21 @@ impl Filter {
         self == other || self.patterns().filter(|pattern| !excludes(pattern)).all(is_covered)
     }
 
+    /// Returns true if the filter matches every scope of a group, also those that do not exist yet.
+    pub fn matches_group(&self, group: &str) -> bool {
+        // No name has an asterisk, so only a pattern's own asterisk matches one.
+        let excluded = self.read().filter(|it| it.excludes).filter_map(|it| it.text.rsplit('/').next());
+        excluded.chain(["*"]).all(|value| self.matches(&format!("{group}/{value}")))
+    }
+
+    /// Returns the filter without the own streams of tables whose scopes it does not all match, since such a stream
+    /// may have rows of any scope. Each stream comes with its table's group.
+    pub fn within_scopes(&self, tables: &[(String, String)]) -> Result<Filter, FilterError> {
+        let wider = tables.iter().filter(|(stream, group)| self.matches(stream) && !self.matches_group(group));
+        let patterns = self.patterns().map(str::to_owned).chain(wider.map(|(stream, _)| format!("!{stream}")));
+        Filter::parse(&Vec::from_iter(patterns))
+    }
+
     /// Parses patterns, in their order.
     pub fn parse<S: AsRef<str>>(patterns: &[S]) -> Result<Filter, FilterError> {
         if patterns.len() > PATTERNS_MAX {
@@ -257,5 +272,19 @@ mod tests {
         let patterns = ["*", "!audit*", "a**b"];
         assert_eq!(Filter::parse(&patterns).unwrap().patterns().collect::<Vec<_>>(), patterns);
         assert!(Filter::parse(&["!"]).is_err() && Filter::parse(&[""]).is_err() && Filter::parse(&["a\n"]).is_err());
+    }
+
+    #[test]
+    fn own_stream_of_a_table_needs_all_of_its_scopes() {
+        let tables = [("sale".to_owned(), "scope".to_owned())];
+        let passes = |text: &str| {
+            Filter::parse(&Vec::from_iter(text.split(' '))).unwrap().within_scopes(&tables).unwrap().matches("sale")
+        };
+        for wide in ["*", "sale scope/*", "* !log !prices/*", "* !*/* scope/*"] {
+            assert!(passes(wide), "{wide}");
+        }
+        for narrow in ["sale", "* !*/* */north", "* !*south", "* !scope/", "* !sc*h", "* !*/s*", "scope/*"] {
+            assert!(!passes(narrow), "{narrow}");
+        }
     }
 }

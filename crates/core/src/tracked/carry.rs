@@ -48,7 +48,7 @@ impl Cut {
 
 fn placed(change: Change) -> Option<Change> {
     let (mark, others) = change.carried.as_ref()?.inserts.split_first()?;
-    Some(Change { mark: *mark, others: others.to_vec(), ..change })
+    Some(Change { mark: *mark, author: mark.site, others: others.to_vec(), ..change })
 }
 
 impl<C: Causality> History<'_, C> {

@@ -6,11 +6,12 @@ use uuid::Uuid;
 
 use super::cut::Carried;
 use super::row::number;
-use super::{ACT, ADD, CARRIED, CLASH, CLOSES, DELETED, INSERTED, LATE, SEEN, UPDATED, WAS, YIELDED};
+use super::{ACT, ADD, AUTHOR, CARRIED, CLASH, CLOSES, DELETED, INSERTED, LATE, MOVED, SEEN, UPDATED, WAS, YIELDED};
 use crate::clock::Clock;
 use crate::decimal::Decimal;
 use crate::fold::{Causality, EventPosition, REVERTED};
 use crate::hlc::Hlc;
+use crate::id::SiteId;
 use crate::json::{Json, Object};
 use crate::view::{Document, Step};
 
@@ -33,6 +34,10 @@ pub struct Change {
     pub(super) was: Option<String>,
     /// True if the event closes the conflicts that its author had seen.
     pub(super) closes: bool,
+    /// True for a delete whose row goes on in another scope.
+    pub(super) is_move: bool,
+    /// The site that wrote the event, or its original.
+    pub(super) author: SiteId,
     /// Positions of later events with the same id.
     pub(super) others: Vec<EventPosition>,
     pub(super) late_since: Option<Hlc>,
@@ -110,7 +115,9 @@ impl Change {
             _ => carried.as_ref().and_then(|carried| carried.was.clone()),
         };
         let is_marked = member(ACT).is_some_and(|json| *json == Json::Bool(true));
-        Change { id, mark, action, clash, carried, is_marked, was, closes, others: Vec::new(), late_since, seen }
+        let is_move = action == Action::Delete && member(MOVED).is_some();
+        let (author, others) = (member(AUTHOR).and_then(|json| text(&json)?.parse().ok()).unwrap_or(mark.site), vec![]);
+        Change { id, mark, action, clash, carried, is_marked, was, closes, is_move, author, others, late_since, seen }
     }
 
     /// Returns the values of an insert or update.
@@ -122,7 +129,7 @@ impl Change {
     }
 
     /// Returns true if the author's site held the other event.
-    pub(super) fn has_seen(&self, other: &Change, causality: &impl Causality) -> bool {
+    pub fn has_seen(&self, other: &Change, causality: &impl Causality) -> bool {
         std::iter::once(&other.mark).chain(&other.others).any(|mark| self.has_seen_at(mark, causality))
     }
 
@@ -146,7 +153,7 @@ impl Change {
 
     /// Returns true if the author's row showed the other event too.
     pub(super) fn knew_of(&self, other: &Change, causality: &impl Causality) -> bool {
-        let was_late = other.mark.site != self.mark.site && self.late_since.is_some_and(|hlc| other.mark.hlc >= hlc);
+        let was_late = other.author != self.author && self.late_since.is_some_and(|hlc| other.mark.hlc >= hlc);
         !was_late && self.has_seen(other, causality)
     }
 }

@@ -213,7 +213,15 @@ impl<'c, C: Causality> History<'c, C> {
             let delete = unknown.find(|delete| lives.iter().any(|insert| delete.has_seen(insert, self.causality)))?;
             Some(RowConflict::of_whole(ConflictKind::Deleted, delete, write))
         };
-        lost.filter_map(conflict).collect()
+        let moves = Vec::from_iter(deletes.iter().filter(|delete| delete.is_move));
+        let missed = |delete: &&'a Change| {
+            let knew = |a: &Change, b| a.knew_of(b, self.causality);
+            let moved = moves.iter().find(|moved| !delete.is_move && !knew(moved, delete) && !knew(delete, moved))?;
+            let [winner_value, other_value] = ["moved to another scope", "deleted"].map(|it| Json::String(it.into()));
+            let conflict = RowConflict::of_whole(ConflictKind::Deleted, moved, delete);
+            Some(RowConflict { winner_value, other_value, ..conflict })
+        };
+        lost.filter_map(conflict).chain(deletes.iter().filter_map(missed)).collect()
     }
 
     fn clashes<'a>(&'a self, fold: &Fold<'a, 'c, C>) -> Vec<RowConflict<'a>> {

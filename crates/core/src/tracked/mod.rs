@@ -74,6 +74,8 @@ pub const YIELDED: &str = "gundb.Yielded";
 pub const CARRIED: &str = "gundb.Carried";
 /// Type of the definition by which a site says that it tracks a table, and with which columns.
 pub const TABLE_TRACKED: &str = "TableTracked";
+/// Type of the definition that gives a table scopes.
+pub const TABLE_SCOPED: &str = "TableScoped";
 
 /// Member of an event's data: an object with the amounts that it adds to columns.
 pub const ADD: &str = "gundb.add";
@@ -93,6 +95,10 @@ pub const SEEN: &str = "gundb.seen";
 pub const WAS: &str = "gundb.was";
 /// Member of the meta of a delete by which a row changes its key: the new key.
 pub const BECAME: &str = "gundb.became";
+/// Member of the meta of a delete by which a row moves to another scope.
+pub const MOVED: &str = "gundb.moved";
+/// Member of the meta of an event that was copied into a scope: the site that wrote the original.
+pub const AUTHOR: &str = "gundb.author";
 
 /// Namespace of the ids of rows that a table had before it was tracked: `uuid_v5(NAMESPACE_URL, 'gundb:row')`. Part of
 /// the format: it never changes.

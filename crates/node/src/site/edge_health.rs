@@ -89,7 +89,7 @@ pub fn run(edge: &Edge, check: Check, peers: &Peers, now_ms: u64) -> Result<Find
             let (_, lanes, runs, _) = Figures::of(&edge.clock());
             judged(Facts::Clocks { lanes, runs })
         }
-        Check::Rebuild => judged(views(edge)?),
+        Check::Rebuild => with_stale_readers(edge, judged(views(edge)?))?,
         Check::SelfCheck => {
             self_check::finding(&edge.checked()?, now_ms, edge.self_check_interval.as_millis() as u64, Tool::Shell)
         }
@@ -208,6 +208,19 @@ fn views(edge: &Edge) -> Result<Facts> {
         shared: edge.shared_view_problems()?,
         zones: edge.outdated_zones()?,
     })
+}
+
+/// Adds the views and consumers of streams whose tables have scopes.
+fn with_stale_readers(edge: &Edge, usual: Finding) -> Result<Finding> {
+    let shown = edge.shown();
+    let views = shown.views.0.values().map(|view| (format!("View \"{}\"", view.name), view.definition.stream.clone()));
+    let consumers = edge.positions()?.into_iter().map(|(name, stream, _)| (format!("Consumer \"{name}\""), stream));
+    let stale = Vec::from_iter(views.chain(consumers).filter_map(|(reader, stream)| {
+        let (_, group) = shown.definitions.scoped_tables.iter().find(|(own, _)| *own == stream)?;
+        let message = format!("{reader} misses changes, since the table of stream \"{stream}\" has scopes.");
+        Some(Problem::warning(Code::OldStreamHeld, message).advise(format!("Read \"{group}/VALUE\" instead.")))
+    }));
+    Ok(if stale.is_empty() { usual } else { Finding::of(Check::Rebuild, [usual.problems, stale].concat(), "") })
 }
 
 fn forgotten(edge: &Edge, now_ms: u64) -> Result<Finding> {

@@ -10,7 +10,7 @@ use gundb_core::retention::{HISTORY_CLOSED, RETENTION_SET};
 use gundb_core::schema::Schema;
 use gundb_core::suggest::similar;
 use gundb_core::sync::filter::{SYSTEM_STREAM, system_stream};
-use gundb_core::tracked::{Layout, TABLE_TRACKED};
+use gundb_core::tracked::{Layout, TABLE_SCOPED, TABLE_TRACKED};
 use gundb_core::upcast::{DEFINITION_TYPES, Upcasts};
 use gundb_core::view::Definition;
 use gundb_core::view::shared::{Content, SharedViews, VIEW_DEFINED};
@@ -48,6 +48,8 @@ pub struct Definitions {
     pub has_revocations: bool,
     /// True if any site has ever set a retention, or closed a history.
     pub has_retention: bool,
+    /// The own streams of the tables that have scopes, each with its group.
+    pub scoped_tables: Vec<(String, String)>,
 }
 
 #[derive(Debug)]
@@ -106,7 +108,7 @@ impl Definitions {
         events.sort_by(|(_, a), (_, b)| Event::cmp_total(a, b));
         let mut names = SiteNames::default();
         for (counts, event) in &events {
-            definitions.take(event);
+            definitions.take(event, *counts);
             if let Some(key) = event.key.as_deref().filter(|_| event.kind == SITE_NAMED) {
                 let other = if *counts { Author::Definer } else { Author::Stranger };
                 let author = if event.dot.site == own { Author::Own } else { other };
@@ -148,7 +150,7 @@ impl Definitions {
         Ok(definitions)
     }
 
-    fn take(&mut self, event: &Event) {
+    fn take(&mut self, event: &Event, counts: bool) {
         let Some(key) = event.key.as_deref() else { return };
         // Ignore unknown properties, which another version of this program may have written, and events that cannot be
         // parsed.
@@ -158,6 +160,10 @@ impl Definitions {
                 let Some(name) = StreamName::declared_by(event) else { return };
                 self.known.insert(name.id(), name.as_str().to_owned());
                 self.missing.insert(name.as_str().to_owned());
+            }
+            TABLE_SCOPED if counts => {
+                let group = data.get("group").and_then(Value::as_str);
+                self.scoped_tables.extend(group.map(|group| (key.to_owned(), group.to_owned())));
             }
             TABLE_TRACKED => {
                 if let (Some(stream), Ok(layout)) = (self.streams.get_mut(key), Layout::deserialize(&data)) {

@@ -146,6 +146,10 @@ impl Store for Edge {
         Ok(Some(self.read_keys(|keys| Announcement::of(keys))?))
     }
 
+    fn scoped_tables(&self) -> Vec<(String, String)> {
+        self.shown().definitions.scoped_tables.clone()
+    }
+
     fn windows(&self) -> Result<Vec<Window>, StoreError> {
         Ok(if self.shown().definitions.has_retention { Window::all(&self.log()?)? } else { Vec::new() })
     }
