@@ -190,6 +190,7 @@ storm-steps: $(VERSIONS:%=extension-%) ## Random lives of sites that follow a sc
 
 .PHONY: storm-scopes
 storm-scopes: $(VERSIONS:%=extension-%) ## Random lives of a hub and two shops with scopes (LIVES=500, or SEEDS=7,20-29)
+	@$(PROGRAM)
 	@tests/storm.sh scopes --seeds $(or $(SEEDS),1-$(or $(LIVES),500))
 
 .PHONY: storm-years
@@ -308,7 +309,7 @@ test-try: extension-15 ## make try: the README's session, Ctrl-C, and that nothi
 
 example: extension-15 ## Run an example and see it: NAME=point-of-sale, shop-stock, field-hospital or bank-ledger
 	@$(PROGRAM)
-	@tests/docs.sh --show examples/$(or $(NAME),shop-stock)/README.md
+	@tests/docs.sh --show examples/$(or $(NAME),shop-stock)/$(or $(PAGE),README).md
 
 book: ## The documents as a book with a search: target/book/index.html (the first time builds mdbook, some minutes)
 	@tests/book.sh

@@ -13,3 +13,12 @@ COMMENT ON COLUMN gundb.scope.tables IS 'The tables of its group.';
 COMMENT ON COLUMN gundb.scope.events IS 'Number of its events.';
 COMMENT ON COLUMN gundb.scope.sent_to IS 'The peers that get it.';
 COMMENT ON COLUMN gundb.scope.taken_from IS 'The peers that may write it.';
+
+CREATE TABLE gundb.old_stream (
+    stream text        PRIMARY KEY,
+    copied gundb.clock NOT NULL
+);
+COMMENT ON TABLE gundb.old_stream IS
+    'The streams of tables that have gained scopes, and whose rows follow those scopes here. copied: the events that '
+    'this site need not copy into a scope any more.';
+SELECT pg_catalog.pg_extension_config_dump('gundb.old_stream', '');

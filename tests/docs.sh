@@ -20,7 +20,7 @@ if [[ ${1-} == --accept || ${1-} == --show ]]; then
     mode=("$1")
     shift
 fi
-all=(README.md CHANGELOG.md SECURITY.md docs/*.md docs/how-to/*.md examples/*/README.md)
+all=(README.md CHANGELOG.md SECURITY.md docs/*.md docs/how-to/*.md examples/*/*.md)
 documents=("$@")
 ((${#documents[@]})) || documents=("${all[@]}")
 

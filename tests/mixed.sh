@@ -32,7 +32,7 @@ if printf '%s\n' 0.4.0 "$release" | sort --check=quiet --version-sort; then
     export GUNDB_PREVIOUS_HAS_TLS=1
     set -- "$@" --skip holds_up_cuts
 else
-    set -- "$@" --skip rows_of_a_query
+    set -- "$@" --skip rows_of_a_query --skip gains_scopes
 fi
 export GUNDB_PACKAGES=--workspace
 cargo test $GUNDB_PACKAGES --test clusters -- --ignored "$@"

@@ -132,7 +132,7 @@ sql_function! {
         let name = call.required(call.text(0), "name")?;
         let table = own_table(name)?;
         catalog::refuse_if_viewed(name)?;
-        catalog::refuse_if_tracked(name)?;
+        let switched = scopes::gain::old_stream::before_drop(name)?;
         crate::retention::refuse_if_relied_on(name)?;
         scopes::leave::before(name, table)?;
         as_table_owner(table, || {
@@ -144,6 +144,7 @@ sql_function! {
             drop_permission::allowed(|| catalog::drop_table(table))
         })?;
         leave(name)?;
+        switched.map(|(table, place)| scopes::gain::old_stream::replace(table, name, &place)).transpose()?;
         Ok(call.void())
     }
 }

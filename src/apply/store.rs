@@ -174,6 +174,7 @@ impl StoredLanes {
 
 /// Makes all sessions reload the definitions of streams, and the declarations of their tables.
 fn invalidate_definitions(concerned: &Concerned) -> Result<()> {
+    transaction::with(|t| t.peers_changed |= concerned.has_scopes);
     if concerned.is_everything || !concerned.streams.is_empty() {
         let streams = catalog::streams()?.into_iter().map(|stream| (stream.table, stream.name));
         let tables = streams.chain(catalog::tracked_tables()?).filter(|(_, name)| concerned.has_stream(name));

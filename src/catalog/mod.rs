@@ -29,6 +29,7 @@ mod lookup;
 mod monitored;
 mod names;
 mod noted_references;
+mod old_streams;
 mod parked;
 mod peer_clocks;
 mod peer_states;
@@ -107,6 +108,7 @@ pub use inbox::*;
 pub use monitored::*;
 pub use names::*;
 pub use noted_references::*;
+pub use old_streams::*;
 pub use parked::*;
 pub use peer_states::*;
 pub use peers::*;
@@ -124,7 +126,7 @@ pub use schema_lists::*;
 pub use schema_notes::*;
 pub use schema_roles::*;
 pub use scope_children::*;
-pub use scope_names::group_of;
+pub use scope_names::{SCOPES_KEY, SCOPES_LISTED, group_of};
 pub use scopes::*;
 pub use secrets::{
     conceal_statement, delete_peer_secrets, encrypt_secrets, lock_secrets, peer_secret, set_peer_secret,

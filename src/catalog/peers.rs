@@ -275,10 +275,17 @@ pub fn add_definers(sites: &[gundb_core::SiteId]) -> Result<()> {
 }
 
 /// Returns the excluded streams: those dropped or detached here, and those declared only by untrusted sites. A
-/// stream whose table has been restored is not among them.
+/// stream whose table has been restored is not among them, unless that is the empty one in the place of an old stream.
 pub fn left_streams() -> Result<Vec<String>> {
-    let statement = "SELECT l.name FROM gundb.left_stream l
-                      WHERE NOT EXISTS (SELECT FROM gundb.stream_table t WHERE t.name = l.name) ORDER BY l.name";
+    let old = if super::own_table("old_stream")?.is_some() {
+        "OR l.name IN (SELECT stream FROM gundb.old_stream)"
+    } else {
+        ""
+    };
+    let statement = &format!(
+        "SELECT l.name FROM gundb.left_stream l
+          WHERE NOT EXISTS (SELECT FROM gundb.stream_table t WHERE t.name = l.name) {old} ORDER BY l.name"
+    );
     ask(|spi| {
         let rows = spi.run(statement, &[], Mode::Read, 0)?;
         Ok(rows.iter().filter_map(|row| row.text(1)).collect())

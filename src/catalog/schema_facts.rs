@@ -21,7 +21,7 @@ pub fn shaped_tables() -> Result<Vec<ShapedTable>> {
                       FROM pg_attribute a WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped AND a.attname <> 'gundb_scope'
                      UNION ALL
                     SELECT 'constraint ' || k.conname FROM pg_constraint k
-                     WHERE k.conrelid = c.oid AND k.contype <> 'n' AND k.conparentid = 0 AND k.conname <> 'gundb_scope_later')
+                     WHERE k.conrelid = c.oid AND k.contype <> 'n' AND k.conparentid = 0 AND k.conname !~ '^gundb_scope_')
            FROM pg_class c WHERE {IS_PLAIN_TABLE} AND {IS_OF_APPLICATION}"
     );
     select(&statement, &[], |row| {

@@ -1,7 +1,7 @@
 //! The children of tables with scopes: their column, their triggers and their parents.
 
 use crate::catalog::tracked_schemas::select;
-use crate::catalog::{rows_label, table_label};
+use crate::catalog::{quote_identifier, rows_label, table_label};
 use crate::error::Result;
 use crate::pg::spi::{self, Arg, Mode, arg, as_table_owner};
 use pgrx::pg_sys::Oid;
@@ -10,6 +10,8 @@ use pgrx::pg_sys::Oid;
 pub const SCOPE_COLUMN: &str = "gundb_scope";
 /// The trigger that sets it. It fires after those of the application, which may change the parent.
 pub const SCOPE_TRIGGER: &str = "zz_gundb_scope";
+/// All triggers of a child. Each statement parses the condition of a deferred one, so inserts have a short one.
+const TRIGGERS: [&str; 3] = [SCOPE_TRIGGER, "gundb_scope_inserted", "gundb_scope_updated"];
 
 pub fn add_scope_column(child: Oid) -> Result<()> {
     let statement = "SELECT FROM pg_attribute WHERE attrelid = $1 AND attname = $2";
@@ -26,15 +28,20 @@ pub fn create_scope_triggers(child: Oid) -> Result<()> {
     let label = table_label(child)?;
     // A parent moves its children in a restricted operation, where no trigger can be deferred.
     let is_moved = "pg_trigger_depth() > 0 AND current_setting('session_replication_role') = 'replica'";
+    let deferred = |name: &str, event: &str, and: &str| {
+        format!(
+            "CREATE CONSTRAINT TRIGGER {name} AFTER {event} ON {label} INITIALLY DEFERRED
+                 FOR EACH ROW WHEN (NEW.{SCOPE_COLUMN} IS NULL {and}) EXECUTE FUNCTION gundb.track()"
+        )
+    };
+    let [before, inserted, updated] = TRIGGERS;
     let statements = [
         format!(
-            "CREATE TRIGGER {SCOPE_TRIGGER} BEFORE INSERT OR UPDATE ON {label} FOR EACH ROW EXECUTE FUNCTION gundb.track()"
+            "CREATE TRIGGER {before} BEFORE INSERT OR UPDATE ON {label} FOR EACH ROW EXECUTE FUNCTION gundb.track()"
         ),
-        format!(
-            "CREATE CONSTRAINT TRIGGER gundb_scope_later AFTER INSERT OR UPDATE ON {label} INITIALLY DEFERRED
-                 FOR EACH ROW WHEN (NEW.{SCOPE_COLUMN} IS NULL AND NOT ({is_moved})) EXECUTE FUNCTION gundb.track()"
-        ),
-        format!("ALTER TABLE {label} ENABLE ALWAYS TRIGGER {SCOPE_TRIGGER}, ENABLE ALWAYS TRIGGER gundb_scope_later"),
+        deferred(inserted, "INSERT", ""),
+        deferred(updated, "UPDATE", &format!("AND NOT ({is_moved})")),
+        format!("ALTER TABLE {label} {}", TRIGGERS.map(|name| format!("ENABLE ALWAYS TRIGGER {name}")).join(", ")),
     ];
     as_table_owner(child, || change(&statements))
 }
@@ -42,7 +49,7 @@ pub fn create_scope_triggers(child: Oid) -> Result<()> {
 pub(super) fn drop_scope_triggers(table: Oid) -> Result<()> {
     let label = table_label(table)?;
     let drop = |name| format!("DROP TRIGGER {name} ON {label}");
-    if has_scope_triggers(table)? { change(&[SCOPE_TRIGGER, "gundb_scope_later"].map(drop)) } else { Ok(()) }
+    if has_scope_triggers(table)? { change(&TRIGGERS.map(drop)) } else { Ok(()) }
 }
 
 fn has_scope_triggers(table: Oid) -> Result<bool> {
@@ -73,6 +80,22 @@ pub fn references_of(table: Oid) -> Result<Vec<Reference>> {
     })
 }
 
+/// Returns the condition that the columns of two aliases are equal.
+pub fn join_condition(child: (&str, &[String]), parent: (&str, &[String])) -> String {
+    let [by, to] = [child, parent].map(|(alias, names)| {
+        Vec::from_iter(names.iter().map(|name| format!("{alias}.{}", quote_identifier(name)))).join(", ")
+    });
+    format!("({by}) = ({to})")
+}
+
+/// Counts the rows `c` of a table that meet a condition with the rows `p` to which they refer.
+pub fn count_references(table: Oid, Reference { parent, by, to }: &Reference, condition: &str) -> Result<u64> {
+    let (child, parent, joined) = (rows_label(table)?, rows_label(*parent)?, join_condition(("c", by), ("p", to)));
+    let statement = format!("SELECT count(*) FROM {child} c JOIN {parent} p ON {joined} WHERE {condition}");
+    let count = |spi: &spi::Spi| Ok(spi.run_once(&statement, Mode::Read)?.first().and_then(|row| row.int8(1)));
+    Ok(as_table_owner(table, || spi::connect(count))?.unwrap_or(0).unsigned_abs())
+}
+
 /// A child and its parent, with quoted names.
 pub struct Kinship {
     pub child: Oid,
@@ -100,16 +123,11 @@ impl Kinship {
     pub fn scope_of_parent(&self, values: Typed, locks: bool) -> Result<Option<Option<String>>> {
         let (query, args) = self.parent_query(values)?;
         let read = |spi: &spi::Spi| {
-            let run = |query: &str| {
-                Result::Ok(spi.run(query, &args, Mode::Latest, 1)?.first().map(|it| (it.text(1), it.bool(2))))
-            };
+            let run = |query: &str| Result::Ok(spi.run(query, &args, Mode::Latest, 1)?.first().map(|it| it.text(1)));
             // Such a lock is granted on a version that another transaction has replaced meanwhile.
-            match locks.then(|| run(&format!("{query} FOR KEY SHARE"))).transpose()? {
-                Some(own @ (None | Some((_, Some(true))))) => Ok(own),
-                _ => run(&query),
-            }
+            if locks && run(&format!("{query} FOR KEY SHARE"))?.is_none() { Ok(None) } else { run(&query) }
         };
-        Ok(as_table_owner(self.parent, || spi::connect(read))?.map(|(scope, _)| scope))
+        as_table_owner(self.parent, || spi::connect(read))
     }
 
     /// Waits for the transactions that are giving a parent children, and keeps further ones out.
@@ -146,8 +164,7 @@ impl Kinship {
 
     fn parent_query(&self, values: Typed) -> Result<(String, Vec<Arg>)> {
         let (condition, args) = condition(self.pairs.iter().map(|(_, to, equals)| (to, equals)), values);
-        let is_own = "xmin = pg_current_xact_id_if_assigned()::xid";
-        Ok((format!("SELECT {}::text, {is_own} FROM {} WHERE {condition}", self.scope, rows_label(self.parent)?), args))
+        Ok((format!("SELECT {}::text FROM {} WHERE {condition}", self.scope, rows_label(self.parent)?), args))
     }
 }
 

@@ -1,11 +1,15 @@
 //! Tells the names of scopes from those of other streams.
 
+/// Type and key of the definition that goes with each `TableScoped`. With one key for all, an index finds them.
+pub const SCOPES_LISTED: &str = "ScopesListed";
+pub const SCOPES_KEY: &str = "scoped/";
+
 /// The declarations of scopes that count: those of a definer, or of a site whose table this one has joined.
 pub(super) const SCOPED: &str = "
-    SELECT d.key, d.data FROM gundb.definition d
-     WHERE d.type = 'TableScoped' AND (
+    SELECT d.data->>'stream' AS key, d.data, d.site FROM gundb.definition d
+     WHERE d.key = 'scoped/' AND d.type = 'ScopesListed' AND (
                d.site IN (SELECT site FROM gundb.own_run UNION ALL SELECT site FROM gundb.definer)
-               OR EXISTS (SELECT FROM gundb.definition t WHERE t.key = d.key AND t.type = 'TableTracked'
+               OR EXISTS (SELECT FROM gundb.definition t WHERE t.key = d.data->>'stream' AND t.type = 'TableTracked'
                              AND t.data->>'origin' = d.site::text AND t.site IN (SELECT site FROM gundb.own_run)))";
 
 /// Returns the condition that the text of an expression names a scope.

@@ -35,6 +35,21 @@ pub fn scoped_with(member: &str, text: &str) -> Result<Vec<String>> {
     read(&statement, &[member, text].map(arg::text), |row| row.text(1))
 }
 
+/// Returns the own streams of the tables with scopes, each with its group. With a peer, those are left out whose scopes
+/// that peer has declared.
+pub fn scoped_tables(peer: Option<&str>) -> Result<Vec<(String, String)>> {
+    let statement = format!("SELECT DISTINCT key, data->>'group', site FROM ({SCOPED}) s ORDER BY 1, 2");
+    let mut all = read(&statement, &[], |row| Some((row.text(1)?, row.text(2)?, row.uuid(3)?)))?;
+    if let Some(peer) = peer.filter(|_| !all.is_empty())
+        && super::keeps_contacts()?
+    {
+        let statement = "SELECT site FROM gundb.contact WHERE name = $1 AND role = ''";
+        let sites = read(statement, &[arg::text(peer)], |row| row.uuid(1))?;
+        all.retain(|(.., hub)| !sites.contains(hub));
+    }
+    Ok(all.into_iter().map(|(stream, group, _)| (stream, group)).collect())
+}
+
 /// Returns the own streams of the tables that have parts in a stream; none if it is no scope.
 pub fn scoped_in(stream: &str) -> Result<Vec<String>> {
     group_of(stream).map_or(Ok(Vec::new()), |group| scoped_with("group", group))

@@ -5,15 +5,20 @@ use crate::catalog::{extension, read_unlogged, table_label};
 use crate::error::Result;
 use crate::pg::datum::to_stored;
 use crate::pg::spi::{self, Mode, Row, arg};
-use gundb_core::Dot;
 use gundb_core::sync::filter::Filter;
+use gundb_core::{Dot, SiteId};
 use pgrx::pg_sys::Oid;
 
 /// The filters of both ends of a link, as far as they are known here.
 pub struct LinkFilters {
     pub peer: String,
-    outward: Vec<Filter>,
-    inward: Vec<Filter>,
+    pub site: Option<SiteId>,
+    /// The role as which the peer connects; None if this site dials it.
+    pub role: Option<String>,
+    pub accepts_any: bool,
+    /// This site's filters come first.
+    pub outward: Vec<Filter>,
+    pub inward: Vec<Filter>,
 }
 
 impl LinkFilters {
@@ -28,22 +33,39 @@ impl LinkFilters {
 
 pub fn link_filters() -> Result<Vec<LinkFilters>> {
     let statement = "
-        SELECT p.name, p.push, s.their_pull, p.pull, s.their_push
+        SELECT p.name, p.push, s.their_pull, p.pull, s.their_push, c.site, NULL, p.accept = 'any'
           FROM gundb.peer p LEFT JOIN gundb.peer_state s ON s.name = p.name AND s.role = ''
+          LEFT JOIN gundb.contact c ON c.name = p.name AND c.role = ''
          UNION
         SELECT coalesce(nullif(c.name, c.site::text), c.site_name, c.name),
-               coalesce(g.pull, t.pull), s.their_pull, coalesce(g.push, t.push), s.their_push
+               coalesce(g.pull, t.pull), s.their_pull, coalesce(g.push, t.push), s.their_push, c.site, c.role,
+               coalesce(g.accept = 'any', t.accepts_any, false)
           FROM gundb.contact c LEFT JOIN gundb.peer_state s USING (name, role)
           LEFT JOIN gundb.peer_grant g ON g.role::text = c.role
           LEFT JOIN gundb.trust_note n ON n.name = 'site/' || c.name AND n.note->'terms' <> 'null'
-          LEFT JOIN jsonb_to_record(n.note->'terms') AS t (pull text[], push text[]) ON true
+          LEFT JOIN jsonb_to_record(n.note->'terms') AS t (pull text[], push text[], accepts_any boolean) ON true
          WHERE c.role <> '' ORDER BY 1";
     let link = |row: Row| {
         let filters =
             |ends: [usize; 2]| ends.iter().filter_map(|end| Filter::parse(&row.text_array(*end)?).ok()).collect();
-        Some(LinkFilters { peer: row.text(1)?, outward: filters([2, 3]), inward: filters([4, 5]) })
+        let (site, role) = (row.uuid(6).map(|site| SiteId(uuid::Uuid::from_bytes(site))), row.text(7));
+        Some(LinkFilters {
+            peer: row.text(1)?,
+            site,
+            role,
+            accepts_any: row.bool(8)?,
+            outward: filters([2, 3]),
+            inward: filters([4, 5]),
+        })
     };
     read_unlogged(|| ask(|spi| Ok(spi.run(statement, &[], Mode::Read, 0)?.iter().filter_map(link).collect())))
+}
+
+/// Returns the peers whose last hellos were those of a version before 0.5.0.
+pub fn peers_without_scopes() -> Result<Vec<SiteId>> {
+    let statement = "SELECT site FROM gundb.peer_state WHERE software ~ '^gundb 0[.][0-4][.]'";
+    let site = |row: Row| Some(SiteId(uuid::Uuid::from_bytes(row.uuid(1)?)));
+    read_unlogged(|| ask(|spi| Ok(spi.run(statement, &[], Mode::Read, 0)?.iter().filter_map(site).collect())))
 }
 
 /// Returns the number of changes and reverts that follow these dots in their lanes, and do not cancel each other.

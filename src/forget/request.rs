@@ -136,8 +136,12 @@ sql_function! {
 sql_function! {
     /// `restore_forgotten(id)`
     fn gundb_restore_forgotten(call) {
-        let mut count = 0;
+        let (mut count, old_streams) = (0, old_streams_of(call)?);
         each_request(call, |log, table, request| {
+            if old_streams.contains(&table.name) {
+                notice(format!("the past from before \"{}\" had scopes is not restored", table.name))?;
+                return forget::decide(log, request, Decision::Approve);
+            }
             if let Some(key) = taken_key(log, table, request)? {
                 let hint = "Its events would replace the row that has the key now.";
                 warning_with_hint(format!("an earlier row with key \"{key}\" of \"{}\" is not restored", table.name), hint)?;
@@ -150,6 +154,14 @@ sql_function! {
         })?;
         Ok(ret::int8(count as i64))
     }
+}
+
+/// Returns the own streams of the tables in whose scopes an id has orders. Their events would bring a row back twice.
+fn old_streams_of(call: Call) -> Result<Vec<String>> {
+    let (id, all) = (Uuid::from_bytes(call.required(call.uuid(0), "id")?), Database::for_reading()?);
+    let requests = spi::with_latest_snapshot(|| forget::requests_of(&all, id))?;
+    let streams = BTreeSet::from_iter(requests.iter().filter_map(|it| Some(&all.table(it.first.dot.stream)?.name)));
+    Ok(streams.into_iter().map(|name| catalog::scoped_in(name)).collect::<Result<Vec<_>>>()?.concat())
 }
 
 /// Returns the orders for a key of a table: one in each scope that has it. Any other stream takes the order itself.

@@ -17,12 +17,11 @@ use crate::pg::spi::{as_owner, with_latest_snapshot};
 use crate::pg::{boundary, wal};
 use crate::replication::keyring;
 use crate::replication::status::{is_here, peer_holds, refuse_after_append, wait_until};
-use crate::replication::{compare, copy_detection, peer, url};
+use crate::replication::{compare, copy_detection, link_configuration, peer, url};
 use crate::sql_function;
 use crate::state::shared;
 use gundb_core::retention::Hole;
 use gundb_core::retention::Settings;
-use gundb_core::sync::filter::Filter;
 use gundb_core::{Clock, SiteId};
 use gundb_trust::Keyring;
 use pgrx::pg_sys;
@@ -224,7 +223,7 @@ fn why_own_events_lack(peer: &Peer, theirs: &Clock, held: &Clock) -> Result<Opti
         return Ok(None);
     }
     let lacking = theirs.of_site(SiteId(Uuid::from_bytes(running.site))).difference(held);
-    let (streams, pull) = (as_owner(catalog::current_streams)?, Filter::parse(&peer.pull).unwrap_or(Filter::all()));
+    let (streams, pull) = (as_owner(catalog::current_streams)?, as_owner(|| link_configuration::of_peer(peer))?.pull);
     let of_run = lacking.iter().filter(|last| last.lane.run().number() == running.run);
     let table = of_run.filter_map(|last| streams.by_id(last.stream)).find(|table| pull.matches(&table.name));
     let why = "which this site wrote and has dropped; they come back after the server's next start";

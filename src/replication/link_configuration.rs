@@ -11,7 +11,8 @@ use pgrx::pg_sys::{self, Oid};
 /// Returns the link configuration for a peer that this site connects to.
 pub fn of_peer(peer: &Peer) -> Result<LinkConfiguration> {
     let pull = accepted(&peer.pull, &catalog::left_streams()?)?;
-    configuration(filter(&peer.push)?, pull, peer.accepts_any, Options::parse(&peer.options)?)
+    let push = within_scopes(&peer.push, Some(&peer.name))?;
+    configuration(push, pull, peer.accepts_any, Options::parse(&peer.options)?)
 }
 
 /// Returns the link configuration for a site that connects as this role. Push and pull are seen from that site. Streams
@@ -19,7 +20,7 @@ pub fn of_peer(peer: &Peer) -> Result<LinkConfiguration> {
 pub fn of_grant(grant: &Grant, role: Oid) -> Result<LinkConfiguration> {
     let (bound, left) = (bound_streams(role)?, catalog::left_streams()?);
     let restricted = |filter| row_security::restrict(filter, &bound).map_err(invalid);
-    let (push, pull) = (restricted(filter(&grant.pull)?)?, restricted(accepted(&grant.push, &left)?)?);
+    let (push, pull) = (restricted(within_scopes(&grant.pull, None)?)?, restricted(accepted(&grant.push, &left)?)?);
     configuration(push, pull, grant.accepts_any, Options::default())
 }
 
@@ -31,6 +32,13 @@ fn configuration(push: Filter, pull: Filter, accepts_any: bool, options: Options
 
 fn filter(patterns: &[String]) -> Result<Filter> {
     Filter::parse(patterns).map_err(invalid)
+}
+
+/// Parses patterns, and excludes the streams that may have rows of other scopes than they match, unless the peer is the
+/// hub.
+pub fn within_scopes(patterns: &[String], peer: Option<&str>) -> Result<Filter> {
+    let filter = filter(patterns)?;
+    if filter.is_all() { Ok(filter) } else { filter.within_scopes(&catalog::scoped_tables(peer)?).map_err(invalid) }
 }
 
 /// Parses the patterns of incoming streams, and excludes the streams that this site has left.

@@ -5,6 +5,7 @@ use crate::catalog::{self, PeerFilters, PeerProgress, StreamTable};
 use crate::error::{Error, Result, state};
 use crate::log::consumer::interval_ms;
 use crate::log::{heads, run};
+use crate::pg::attempt::if_possible;
 use crate::pg::call::ret;
 use crate::pg::scan::{Scan, Visibility};
 use crate::pg::{boundary, relation, spi};
@@ -125,9 +126,11 @@ impl ExchangedStreams {
         };
         let takes_own = peer.theirs.as_ref().is_some_and(|filters| !filters.accepts_any);
         let own = shared::database()?.site();
+        let (push, dialled) = (filter(&peer.mine.push), Some(peer.name.as_str()).filter(|_| peer.role.is_empty()));
+        let scoped = if push.is_all() { Vec::new() } else { if_possible(|| catalog::scoped_tables(dialled))? };
         Ok(ExchangedStreams {
             own,
-            there: Flow { push: filter(&peer.mine.push), pull: theirs(|filters| &filters.pull) },
+            there: Flow { push: push.within_scopes(&scoped).unwrap_or(push), pull: theirs(|filters| &filters.pull) },
             here: Flow { push: theirs(|filters| &filters.push), pull: filter(&peer.mine.pull) },
             only_there: own.filter(|_| takes_own),
             only_here: peer.site.filter(|_| !peer.mine.accepts_any),

@@ -19,7 +19,7 @@ use crate::tracking::table::{Part, Tracked};
 use crate::tracking::told::ExpectedRow;
 use crate::tracking::versions::{Version, Versions};
 use gundb_core::Json;
-use gundb_core::tracked::{BECAME, DELETED, INSERTED, UPDATED, WAS};
+use gundb_core::tracked::{BECAME, DELETED, INSERTED, MOVED, UPDATED, WAS};
 use pgrx::PgMemoryContexts;
 use pgrx::pg_sys;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -228,7 +228,7 @@ impl<'a> Writer<'a> {
         match key_change {
             KeyChange::Returned => Ok(()),
             KeyChange::Added => {
-                let former = self.other_key(&row, i, i.wrapping_sub(1), KeyChange::Removed)?;
+                let former = self.other_key(&row, i, i.wrapping_sub(1), KeyChange::Removed)?.flatten();
                 self.inserted(changes, number, &row, former)
             }
             KeyChange::Removed => {
@@ -247,7 +247,7 @@ impl<'a> Writer<'a> {
                     number,
                     &row,
                     RowEvent::new(DELETED, key, "{}".to_owned()),
-                    later.map(|key| (BECAME, key)),
+                    later.map(|key| key.map_or((MOVED, Json::Bool(true)), |key| (BECAME, Json::String(key)))),
                 )
             }
             KeyChange::Replaces(other) => {
@@ -260,8 +260,14 @@ impl<'a> Writer<'a> {
     }
 
     /// Returns the key of the move `other`, if it and the move `i` are a delete and an insert that change a row's key.
-    /// No scope learns a key of another.
-    fn other_key(&mut self, own: &Row, i: usize, other: usize, key_change: KeyChange) -> Result<Option<String>> {
+    /// The inner None stands for a move to another scope, whose keys this one must not learn.
+    fn other_key(
+        &mut self,
+        own: &Row,
+        i: usize,
+        other: usize,
+        key_change: KeyChange,
+    ) -> Result<Option<Option<String>>> {
         let other = self
             .moves
             .get(other)
@@ -269,7 +275,7 @@ impl<'a> Writer<'a> {
         let Some(version) = other.and_then(|other| self.versions.at(other.tid)) else { return Ok(None) };
         let row = self.versions.row(&version);
         // SAFETY: a row of the table.
-        unsafe { self.tracked.part_of(own)?.has_row(&row)?.then(|| self.content.key(&row)).transpose() }
+        unsafe { self.tracked.part_of(own)?.has_row(&row)?.then(|| self.content.key(&row)).transpose().map(Some) }
     }
 
     fn inserted(&mut self, changes: &TableChanges, number: usize, row: &Row, former: Option<String>) -> Result<()> {
@@ -286,7 +292,7 @@ impl<'a> Writer<'a> {
         // SAFETY: as above.
         let data = unsafe { self.content.data(before, row)? };
         data.map_or(Ok(()), |data| {
-            self.push(changes, number, row, RowEvent::new(kind, key, data), former.map(|key| (WAS, key)))
+            self.push(changes, number, row, RowEvent::new(kind, key, data), former.map(|key| (WAS, Json::String(key))))
         })
     }
 
@@ -338,7 +344,7 @@ impl<'a> Writer<'a> {
         number: usize,
         row: &Row,
         mut event: RowEvent,
-        other_key: Option<(&str, String)>,
+        other_key: Option<(&str, Json)>,
     ) -> Result<()> {
         // SAFETY: a row of the table.
         let appender = unsafe { self.appenders.of_row(self.tracked, row)? };
@@ -347,7 +353,7 @@ impl<'a> Writer<'a> {
             appender.mark(&mut event);
         }
         match other_key {
-            Some((name, key)) => appender.push_noting(event, name, Json::String(key)),
+            Some((name, key)) => appender.push_noting(event, name, key),
             None => appender.push(event),
         }
     }

@@ -5,7 +5,7 @@
 //!
 //! Unsafe: the system stream's table.
 
-use crate::catalog::TABLE_SCOPED;
+use crate::catalog::{SCOPES_LISTED, TABLE_SCOPED};
 use crate::error::Result;
 use crate::pg::scan::{self, EventScan, Visibility};
 use crate::tracking::declarations::{TABLE_CONFIGURED, TABLE_RENAMED};
@@ -23,6 +23,8 @@ use std::collections::BTreeSet;
 #[derive(Default)]
 pub struct Concerned {
     pub is_everything: bool,
+    /// True if a table has got scopes.
+    pub has_scopes: bool,
     /// Streams whose definitions, or whose tables' declarations, have changed.
     pub streams: BTreeSet<String>,
     /// Names of ledgers of keys with new entries.
@@ -37,23 +39,28 @@ impl Concerned {
             lanes.iter().try_for_each(|&(site, lane, after)| {
                 let which = EventScan::Lane { index: stream.primary_key, site, lane, after };
                 // SAFETY: the relation is open.
-                unsafe { scan::walk(relation, which, Visibility::Latest, |event| Ok(all.add(event.kind, event.key))) }
+                unsafe {
+                    scan::walk(relation, which, Visibility::Latest, |event| {
+                        all.add(event.kind, event.key);
+                        Ok(ControlFlow::Continue(()))
+                    })
+                }
             })
         })?;
         Ok(all)
     }
 
-    fn add(&mut self, kind: &str, key: Option<&str>) -> ControlFlow<()> {
+    fn add(&mut self, kind: &str, key: Option<&str>) {
         match kind {
             STREAM_DECLARED | TABLE_TRACKED | TABLE_CONFIGURED | TABLE_OPTIONS | OPTIONS_CONFIRMED | TABLE_SCOPED => {
+                self.has_scopes |= kind == TABLE_SCOPED;
                 self.streams.extend(key.map(str::to_owned))
             }
             CLAIMED | REQUESTED | GIVEN | SPENT => self.ledgers.extend(key.map(str::to_owned)),
             // A `KeysSpent` comes with an interleaving.
-            INTERLEAVED | ACKNOWLEDGED | TABLE_RENAMED | SCHEMA_REPORTED => {}
+            INTERLEAVED | ACKNOWLEDGED | TABLE_RENAMED | SCHEMA_REPORTED | SCOPES_LISTED => {}
             _ => self.is_everything = true,
         }
-        if self.is_everything { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     }
 
     pub fn has_stream(&self, name: &str) -> bool {

@@ -81,6 +81,13 @@ fn close(tracked: &Tracked, key: Option<&str>) -> Result<i64> {
     })
 }
 
+/// Returns true if a table without scopes has open conflicts.
+pub fn exist(tracked: &Tracked) -> Result<bool> {
+    let mut has_any = false;
+    with_histories(tracked, Visibility::Snapshot, |histories| each_conflict(histories, None, |_, _| has_any = true))?;
+    Ok(has_any)
+}
+
 /// Passes each conflict of a key, or of all keys, to `found`.
 fn each_conflict(histories: &Histories, key: Option<&str>, mut found: impl FnMut(&str, &RowConflict)) -> Result<()> {
     let tracked = histories.tracked;

@@ -6,15 +6,17 @@ use crate::error::Result;
 use crate::pg::spi;
 use crate::state::stream;
 use crate::tracking::options::definitions::{self, Confirmation, Declared, OPTIONS_CONFIRMED, TABLE_OPTIONS};
-use gundb_core::SiteId;
 use gundb_core::tracked::options::TableOptions;
 use gundb_core::tracked::{FirstStep, Layout, Layouts, Lineage, Membership, TABLE_TRACKED};
+use gundb_core::{Clock, Hlc, SiteId, as_text};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 pub(super) const TABLE_CONFIGURED: &str = "TableConfigured";
 pub(super) const TABLE_RENAMED: &str = "TableRenamed";
+/// A column in the layouts of sites whose table has scopes. A site of 0.4.0 warns that it lacks it.
+const SCOPES_MARK: &str = "update gundb";
 
 /// Columns that do not show the last write, by their properties, and the way in which clashes end.
 #[derive(Serialize, Deserialize, Clone, Default, PartialEq, Eq)]
@@ -43,6 +45,19 @@ pub struct Scoping {
     pub parent: Option<String>,
     /// The child's properties that refer to it, each with the parent's.
     pub by: Vec<(String, String)>,
+    /// Set if the table was tracked before it got its scopes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub gained: Option<Gained>,
+}
+
+/// The moment at which a tracked table gained scopes.
+#[derive(Serialize, Deserialize, Clone, PartialEq, Eq)]
+pub struct Gained {
+    /// The events of the old stream for which the first rows in the scopes stand.
+    #[serde(with = "as_text")]
+    pub covered: Clock,
+    #[serde(with = "as_text")]
+    pub at: Hlc,
 }
 
 /// All statements about one table.
@@ -65,6 +80,10 @@ pub struct Declarations {
     pub confirmations: BTreeMap<SiteId, Confirmation>,
     /// The scopes of the table that this site has, or would join.
     pub scoping: Option<Scoping>,
+    /// The scopes that the table has gained, until this site has switched to them.
+    pub gaining: Option<Scoping>,
+    /// The sites whose tables have scopes.
+    pub switched: BTreeSet<SiteId>,
     /// True if a site whose definitions count has given scopes to a table of this stream, whatever its origin.
     pub needs_scopes: bool,
 }
@@ -91,6 +110,8 @@ impl Declarations {
                 _ => configurations.extend(definition.data().map(|data| (definition.is_trusted, data))),
             }
         }
+        let unmark = |(site, layout): &mut (SiteId, Layout)| layout.columns.remove(SCOPES_MARK).map(|_| *site);
+        let switched = layouts.iter_mut().filter_map(unmark).collect();
         let lineage =
             Lineage::of(layouts.iter().map(|(site, layout)| Membership { site: *site, origin: SiteId(layout.origin) }));
         let mut origin = spi::with_latest_snapshot(catalog::site_if_any)?.and_then(|site| lineage.origin_of(&site));
@@ -107,7 +128,10 @@ impl Declarations {
         let number =
             schema.as_deref().filter(|_| options.needs_numbers()).map(definitions::own_number).transpose()?.flatten();
         let joined = origin.or_else(|| layouts.iter().find_map(|(site, _)| lineage.origin_of(site)));
-        let scoping = scopings.into_iter().find(|one| Some(SiteId(one.origin)) == joined);
+        let joined = joined.or(scopings.first().map(|first| SiteId(first.origin)));
+        let mut scoping = scopings.into_iter().find(|one| Some(SiteId(one.origin)) == joined);
+        let has_gained = origin.is_some() && scoping.as_ref().is_some_and(|it| it.gained.is_some());
+        let gaining = if has_gained && catalog::copied_events(stream)?.is_none() { scoping.take() } else { None };
         Ok(Declarations {
             layouts,
             configurations,
@@ -119,8 +143,26 @@ impl Declarations {
             number,
             confirmations,
             scoping,
-            needs_scopes,
+            needs_scopes: needs_scopes && gaining.is_none(),
+            gaining,
+            switched,
         })
+    }
+
+    /// Returns the scopes that the table has, or is about to switch to.
+    pub fn declared_scoping(&self) -> Option<&Scoping> {
+        self.scoping.as_ref().or(self.gaining.as_ref())
+    }
+
+    /// Returns None unless the table has gained scopes, and has switched to them.
+    pub fn gained(&self) -> Option<&Gained> {
+        self.scoping.as_ref()?.gained.as_ref()
+    }
+
+    /// Tells all sites of this site's table.
+    pub fn declare_layout(&self, stream: &str, mut layout: Layout) -> Result<()> {
+        layout.columns.extend(self.scoping.as_ref().map(|_| (SCOPES_MARK.to_owned(), SCOPES_MARK.to_owned())));
+        catalog::define_for_table(TABLE_TRACKED, stream, &layout)
     }
 
     /// Returns the layouts of the sites that share an origin, in total order.
@@ -204,11 +246,6 @@ pub fn own_sites() -> Result<BTreeSet<SiteId>> {
     spi::with_latest_snapshot(|| {
         Ok(catalog::own_runs()?.into_iter().map(|(site, _)| site).chain(catalog::site_if_any()?).collect())
     })
-}
-
-/// Tells all sites of this site's table.
-pub fn declare_layout(stream: &str, layout: &Layout) -> Result<()> {
-    catalog::define_for_table(TABLE_TRACKED, stream, layout)
 }
 
 /// Sets the choices for all sites whose table has this origin.

@@ -171,6 +171,8 @@ fn begin(table: Oid, name: &str, options: &Options) -> Result<Tracked> {
 /// else the other way.
 fn resume(table: Oid, name: &str, stream_table: Oid, options: &Options) -> Result<Tracked> {
     lock::briefly(&[lock::writers(table)?, vec![lock::readers(stream_table)]].concat(), || Ok(()))?;
+    let is_back = has_come_back(name)?;
+    scopes::gain::switch::before_join(name, is_back)?;
     let (declarations, own, blank) = (Declarations::read(name)?, own_sites()?, table::find(table)?);
     if blank.as_ref().is_some_and(|blank| !blank.is_blank()) {
         // Its first write has committed meanwhile.
@@ -181,8 +183,7 @@ fn resume(table: Oid, name: &str, stream_table: Oid, options: &Options) -> Resul
     if origin.is_none() && (options.only_join || catalog::tracked_at(name)?.is_some()) {
         return Err(not_arrived(name).into());
     }
-    scopes::declare::refuse_gain(table, declarations.scoping.as_ref(), options.scopes)?;
-    let is_back = has_come_back(name)?;
+    scopes::declare::refuse_gain(table, declarations.declared_scoping(), options.scopes)?;
     follow_cut(stream_table)?;
     catalog::adopt_history(stream_table, table)?;
     index(stream_table)?;

@@ -10,7 +10,7 @@ use crate::pg::scan::Visibility;
 use crate::pg::spi;
 use crate::tracking::begin::Snapshot;
 use crate::tracking::column::Column;
-use crate::tracking::declarations::{declare_layout, own_sites};
+use crate::tracking::declarations::own_sites;
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::told::ANYTHING_ELSE;
 use crate::tracking::{defaults, merge, sync};
@@ -41,8 +41,12 @@ pub fn publish(tracked: &Tracked, origin: SiteId, mut first: Proposals) -> Resul
     let holding = layouts.defined_values(&tracked.declarations.definers);
     first.retain(|property, _| !holding.contains_key(property));
     let layout = Layout { first, unique: Some(tracked.declared_constraints()?), ..tracked.layout(origin) };
-    if !layout.first.is_empty() || layouts.current().get(&here).is_none_or(|last| !last.is_like(&layout)) {
-        declare_layout(&tracked.stream, &layout)?;
+    let has_switched = tracked.is_divided() && !tracked.declarations.switched.contains(&here);
+    if has_switched
+        || !layout.first.is_empty()
+        || layouts.current().get(&here).is_none_or(|last| !last.is_like(&layout))
+    {
+        tracked.declarations.declare_layout(&tracked.stream, layout)?;
         table::invalidate(tracked.table);
     }
     Ok(())
@@ -60,7 +64,9 @@ pub fn amend(tracked: &Tracked) -> Result<()> {
     let unique = Some(tracked.declared_constraints()?);
     let overrules = to_overrule(tracked);
     if last.unique != unique || !overrules.is_empty() {
-        declare_layout(&tracked.stream, &Layout { first: Proposals::new(), overrules, unique, ..last.clone() })?;
+        tracked
+            .declarations
+            .declare_layout(&tracked.stream, Layout { first: Proposals::new(), overrules, unique, ..last.clone() })?;
         table::invalidate(tracked.table);
     }
     Ok(())

@@ -18,7 +18,7 @@ use gundb_core::SiteId;
 use gundb_core::health::{Check, Code, Finding, Problem, Status};
 use gundb_core::quantity;
 use pgrx::pg_sys;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 sql_function! {
     /// `table_problems()`
@@ -40,7 +40,7 @@ pub fn check() -> Result<Finding> {
 
 fn all_problems() -> Result<Vec<Problem>> {
     let own = own_sites()?;
-    let (mut all, mut of_options, mut groups) = (Vec::new(), Findings::default(), BTreeSet::new());
+    let (mut all, mut of_options, mut groups) = (Vec::new(), Findings::default(), BTreeMap::<_, Vec<_>>::new());
     for (table, name) in catalog::tracked_tables()? {
         let mut found = Vec::new();
         if !partition::tree(table)?.into_iter().all(|one| partition::try_lock(one, pg_sys::AccessShareLock)) {
@@ -55,13 +55,18 @@ fn all_problems() -> Result<Vec<Problem>> {
                     problems(&tracked, histories, &own, &mut of_options, &mut found)
                 })
             })?;
-            if tracked.scoping().is_some_and(|scoping| groups.insert(scoping.group.clone())) {
-                all.extend(scopes::health::problems(&tracked)?);
+            if let Some(scoping) = tracked.declarations.declared_scoping() {
+                groups.entry(scoping.group.clone()).or_default().push(tracked);
             }
         }
         for problem in found {
             all.push(problem.about(catalog::quoted_table(table)?));
         }
+    }
+    for (group, mut tables) in groups {
+        tables.sort_by(|a, b| a.stream.cmp(&b.stream));
+        all.extend(scopes::gain::health::problems(&group, &tables)?);
+        all.extend(tables.iter().find(|it| it.is_divided()).map_or(Ok(Vec::new()), |it| scopes::health::problems(it))?);
     }
     all.extend(of_options.finish()?);
     crate::tracking::schema::drift::problems(&mut all)?;
@@ -135,7 +140,7 @@ fn problems(
     }
     found.extend(hidden::note(tracked, &label)?);
     if tracked.is_divided() {
-        found.extend(scopes::health::bypass(&label, &clock)?);
+        found.extend(scopes::health::bypass(&label, &clock)?.filter(|_| tracked.declarations.gained().is_none()));
         each_history(&contested_parts(tracked)?, Visibility::Snapshot, |part| clashes::problems(part, found))?;
         found.dedup_by(|a, b| a.message == b.message);
     } else {

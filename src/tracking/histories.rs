@@ -199,6 +199,11 @@ impl Histories<'_> {
         Ok(events)
     }
 
+    /// Returns true if the stream has an event with this id, also a forgotten one.
+    pub fn has_id(&self, id: Uuid) -> Result<bool> {
+        Ok(!self.read(EventScan::Id { index: self.stream.by_id, id })?.is_empty())
+    }
+
     /// Returns the position of a key's last event before a stamp, other than a carried row.
     pub fn last_before(&self, key: &str, before: Hlc) -> Result<Option<EventPosition>> {
         let mut last = None;

@@ -2,6 +2,7 @@
 //!
 //! Unsafe: index and table scans.
 
+use crate::catalog;
 use crate::error::{Result, internal};
 use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::boundary::{check_interrupts, try_pg};
@@ -59,19 +60,76 @@ pub fn with_lookup<T>(tracked: &Tracked, f: impl FnOnce(&mut Lookup) -> Result<T
         let input = Input::of(tracked, pg_sys::CurrentMemoryContext);
         let mut lookup = Lookup { content: Content::of(tracked), tracked, input, key_index, leaves: BTreeMap::new() };
         let value = f(&mut lookup)?;
-        for Leaf { relation, index, scan, slot, .. } in lookup.leaves.into_values() {
-            pg_sys::ExecDropSingleTupleTableSlot(slot);
-            pg_sys::index_endscan(scan);
-            pg_sys::index_close(index, pg_sys::NoLock as i32);
-            pg_sys::relation_close(relation, pg_sys::NoLock as i32);
+        lookup.leaves.into_values().for_each(Leaf::close);
+        Ok(value)
+    })
+}
+
+/// Runs `f` with the latest row of a key, which is first locked FOR KEY SHARE if it `locks`. Returns None if the row is
+/// missing, or if another transaction is in the way. A query must then decide.
+///
+/// # Safety
+/// The table has no partitions, and the values have the types of its key.
+pub unsafe fn with_latest_row<T>(
+    tracked: &Tracked,
+    key: &[Datum],
+    locks: bool,
+    f: impl FnOnce(&Row) -> Result<T>,
+) -> Result<Option<T>> {
+    use pg_sys::{LockTupleMode::LockTupleKeyShare, LockWaitPolicy::LockWaitSkip, TM_Result::TM_Ok};
+    catalog::lock(tracked.table, pg_sys::RowShareLock)?;
+    // SAFETY: the caller's promise. The slot pins the row's page until the leaf is closed.
+    with_relation(tracked.table, |relation| unsafe {
+        let (now, methods) = (&raw mut pg_sys::SnapshotSelfData, &*(*relation).rd_tableam);
+        let Some((index, (lock, shows))) =
+            find_key(relation).zip(methods.tuple_lock.zip(methods.tuple_satisfies_snapshot))
+        else {
+            return Ok(None);
+        };
+        let mut leaf = Leaf::open(tracked, tracked.table, index, now)?;
+        let mut is_found = leaf.seek(key.iter().copied())?;
+        if is_found && locks {
+            let (mut place, mut failure) = ((*leaf.slot).tts_tid, pg_sys::TM_FailureData::default());
+            let (slot, command) = (leaf.slot, pg_sys::GetCurrentCommandId(true));
+            // Such a lock is granted on a version that another transaction has replaced meanwhile.
+            is_found = try_pg(|| {
+                lock(relation, &mut place, now, slot, command, LockTupleKeyShare, LockWaitSkip, 0, &mut failure)
+                    == TM_Ok
+                    && shows(relation, slot, now)
+            })?;
         }
+        let value = is_found.then(|| f(&Row::of_slot(leaf.slot))).transpose()?;
+        leaf.close();
         Ok(value)
     })
 }
 
 impl Leaf {
-    fn open(tracked: &Tracked, leaf: Oid, key_index: Oid) -> Result<Leaf> {
-        // SAFETY: `with_lookup` closes all.
+    /// Puts the row with these values of the key into the slot. Returns false if there is none.
+    ///
+    /// # Safety
+    /// The values have the types of the key.
+    unsafe fn seek(&mut self, key: impl Iterator<Item = Datum>) -> Result<bool> {
+        self.conditions.iter_mut().zip(key).for_each(|(condition, value)| condition.sk_argument = value);
+        // SAFETY: the caller's promise.
+        unsafe {
+            pg_sys::index_rescan(self.scan, self.conditions.as_mut_ptr(), self.conditions.len() as i32, null_mut(), 0);
+            try_pg(|| index_getnext_slot(self.scan, ForwardScanDirection, self.slot))
+        }
+    }
+
+    fn close(self) {
+        // SAFETY: opened in `open`.
+        unsafe {
+            pg_sys::ExecDropSingleTupleTableSlot(self.slot);
+            pg_sys::index_endscan(self.scan);
+            pg_sys::index_close(self.index, pg_sys::NoLock as i32);
+            pg_sys::relation_close(self.relation, pg_sys::NoLock as i32);
+        }
+    }
+
+    fn open(tracked: &Tracked, leaf: Oid, key_index: Oid, snapshot: pg_sys::Snapshot) -> Result<Leaf> {
+        // SAFETY: the caller closes all.
         unsafe {
             let relation = pg_sys::relation_open(leaf, pg_sys::AccessShareLock as i32);
             let partition = Partition::within(tracked.table, leaf)?;
@@ -83,8 +141,7 @@ impl Leaf {
                 let condition = scan::key(at, equal, pg_sys::get_opcode(operator).to_u32(), Datum::null());
                 pg_sys::ScanKeyData { sk_collation: *(*index).rd_indcollation.add(at), ..condition }
             };
-            let (conditions, snapshot) = ((0..tracked.key.len()).map(condition).collect(), pg_sys::GetActiveSnapshot());
-            rewrite::check(leaf, snapshot)?;
+            let conditions = (0..tracked.key.len()).map(condition).collect();
             #[cfg(not(feature = "pg18"))]
             let scan = pg_sys::index_beginscan(relation, index, snapshot, tracked.key.len() as i32, 0);
             #[cfg(feature = "pg18")]
@@ -99,7 +156,12 @@ impl Lookup<'_> {
     fn leaf(&mut self, leaf: Oid) -> Result<&mut Leaf> {
         Ok(match self.leaves.entry(leaf.to_u32()) {
             Entry::Occupied(entry) => entry.into_mut(),
-            Entry::Vacant(entry) => entry.insert(Leaf::open(self.tracked, leaf, self.key_index)?),
+            // SAFETY: a snapshot is active.
+            Entry::Vacant(entry) => unsafe {
+                let snapshot = pg_sys::GetActiveSnapshot();
+                let opened = entry.insert(Leaf::open(self.tracked, leaf, self.key_index, snapshot)?);
+                rewrite::check(leaf, snapshot).map(|()| opened)?
+            },
         })
     }
 
@@ -120,16 +182,12 @@ impl Lookup<'_> {
         // SAFETY: the conditions have values of the key's types, and the slot is the table's.
         unsafe {
             let Placement::In(leaf) = placement::of_row(tracked, &key_row)? else { return Ok(None) };
-            let &mut Leaf { scan, slot, ref mut conditions, ref partition, .. } = self.leaf(leaf)?;
-            for (number, condition) in tracked.key.iter().zip(&mut *conditions) {
-                condition.sk_argument = key_row.values[tracked.columns[*number].place];
-            }
-            pg_sys::index_rescan(scan, conditions.as_mut_ptr(), conditions.len() as i32, null_mut(), 0);
-            if !try_pg(|| index_getnext_slot(scan, ForwardScanDirection, slot))? {
+            let leaf = self.leaf(leaf)?;
+            if !leaf.seek(tracked.key.iter().map(|number| key_row.values[tracked.columns[*number].place]))? {
                 return Ok(None);
             }
             // An equal key may be spelt differently, and then has events of its own.
-            let row = Row::of_slot(slot).in_root(partition.as_deref());
+            let row = Row::of_slot(leaf.slot).in_root(leaf.partition.as_deref());
             Ok((self.content.key(&row)? == key && tracked.has_row(&row)?).then_some(row))
         }
     }

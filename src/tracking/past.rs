@@ -5,8 +5,8 @@ use crate::error::Result;
 use crate::pg::call::{Call, ret};
 use crate::pg::scan::Visibility;
 use crate::tracking::conversion::session_text;
-use crate::tracking::histories::{Histories, each_history, parts_with};
-use crate::tracking::table::{self, Tracked};
+use crate::tracking::histories::{Histories, each_history, parts_with, with_histories};
+use crate::tracking::table::{self, Part, Tracked};
 use crate::tracking::told::{ExpectedRow, told};
 use crate::view::as_of::not_kept;
 use crate::view::build::clock_up_to;
@@ -35,10 +35,10 @@ pub fn rows_at(call: Call, tracked: &Tracked, clock: Option<Clock>, key: Option<
     let of_parent = tracked.scope_column().filter(|column| column.name == catalog::SCOPE_COLUMN);
     let names = tracked.columns.iter().chain(of_parent).map(|column| column.name.as_str());
     let mut texts = rows.of_texts(names)?.generating(tracked.table)?;
-    let key = key.map(|key| tracked.with_prefix(key.to_owned()));
-    each_history(&tracked.parts()?, Visibility::Snapshot, |histories| {
+    each_history(&parts_at(tracked, clock.as_ref())?, Visibility::Snapshot, |histories| {
+        let key = key.map(|key| histories.tracked.with_prefix(key.to_owned()));
         let (tracked, clock) = (histories.tracked, clock_up_to(histories.stream, clock.clone())?);
-        let scope = of_parent.and(tracked.scope()).map(|(_, text)| text.map(str::to_owned));
+        let scope = of_parent.map(|_| tracked.scope().and_then(|(_, text)| text.map(str::to_owned)));
         let cut = match &histories.cut {
             Some(cut) if cut.is_within(&clock) => histories.refuse_incomplete().map(|()| Some(cut.clone()))?,
             _ => oldest_cut(histories)?,
@@ -59,6 +59,27 @@ pub fn rows_at(call: Call, tracked: &Tracked, clock: Option<Clock>, key: Option<
     Ok(rows.done())
 }
 
+/// Returns the parts that had a table's rows at a clock: its old stream, if no scope has events of it by then.
+fn parts_at(tracked: &Tracked, clock: Option<&Clock>) -> Result<Vec<Tracked>> {
+    let (parts, mut has_begun) = (tracked.parts()?, false);
+    let Some((gained, clock)) = tracked.declarations.gained().zip(clock) else { return Ok(parts) };
+    each_history(&parts, Visibility::Snapshot, |scope| {
+        for head in clock.iter().filter(|head| head.stream == scope.stream.id) {
+            has_begun = has_begun || scope.least_stamp(&Clock::from_iter([head]))?.is_none_or(|last| last > gained.at);
+        }
+        Ok(())
+    })?;
+    let old = tracked.with_part(Part::Own);
+    let lacks_past = |old: &Histories| Ok(clock_up_to(old.stream, None)?.is_empty() && !gained.covered.is_empty());
+    match has_begun || parts.is_empty() {
+        true => Ok(parts),
+        false if with_histories(&old, Visibility::Snapshot, lacks_past)? => {
+            Err(not_kept(&tracked.stream, gained.at).into())
+        }
+        false => Ok(vec![old]),
+    }
+}
+
 /// Returns the cut at which looking back ends; None if this site has all events.
 fn oldest_cut(histories: &Histories) -> Result<Option<Cut>> {
     histories.refuse_incomplete()?;
@@ -71,11 +92,17 @@ fn oldest_cut(histories: &Histories) -> Result<Option<Cut>> {
 pub fn history(call: Call, tracked: &Tracked, key: &str) -> Result<Datum> {
     may_read(tracked.table)?;
     may_read(tracked.stream_table()?)?;
-    let (rows, key, mut states) = (call.rows(), &tracked.with_prefix(key.to_owned()), Vec::new());
+    let (rows, mut states) = (call.rows(), Vec::new());
     let is_divided = tracked.is_divided();
-    each_history(&parts_with(tracked, key, Visibility::Snapshot)?, Visibility::Snapshot, |histories| {
+    let mut parts = parts_with(tracked, &tracked.with_prefix(key.to_owned()), Visibility::Snapshot)?;
+    parts.extend(tracked.declarations.gained().map(|_| tracked.with_part(Part::Own)));
+    each_history(&parts, Visibility::Snapshot, |histories| {
         let (tracked, mut shown) = (histories.tracked, None);
-        histories.history_under(oldest_cut(histories)?.as_ref(), histories.changes(key)?).each_state(|change, row| {
+        let mut changes = histories.changes(&tracked.with_prefix(key.to_owned()))?;
+        if let Some(gained) = tracked.declarations.gained().filter(|_| tracked.part == Part::Own) {
+            changes.retain(|change| gained.covered.covers(&change.mark.dot(histories.stream.id)));
+        }
+        histories.history_under(oldest_cut(histories)?.as_ref(), changes).each_state(|change, row| {
             pgrx::check_for_interrupts!();
             let row = row.map(|row| object(tracked, told(tracked, row)));
             if row != shown {

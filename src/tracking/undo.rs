@@ -19,6 +19,7 @@ use crate::tracking::content::Row;
 use crate::tracking::conversion::session_text;
 use crate::tracking::histories::{Histories, with_histories};
 use crate::tracking::part;
+use crate::tracking::scopes::gain::old_stream;
 use crate::tracking::scopes::streams;
 use crate::tracking::table::Tracked;
 use crate::tracking::told::{ANYTHING_ELSE, ExpectedRow, key_texts, own_text, told};
@@ -42,6 +43,7 @@ pub fn refuse_final(stream: &str, ids: &[Uuid]) -> Result<()> {
     if !catalog::retains()? || catalog::tracked_at(stream)?.is_none() {
         return Ok(());
     }
+    old_stream::refuse_revert(stream, ids)?;
     keyring::read(|keys| retention::refuse_final(keys.log()?, stream, ids, run::now_ms()))
 }
 

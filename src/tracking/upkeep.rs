@@ -1,5 +1,5 @@
 //! The work that follows for a table from the declarations of other sites, or from an update of the extension: a blank
-//! copy joins, and stale columns are written again.
+//! copy joins, a table switches to scopes, and stale columns are written again.
 //!
 //! Must hold: nothing is done while a restore may still bring rows or declarations.
 
@@ -13,6 +13,7 @@ use crate::state::stream;
 use crate::tracking::declare::{self, Options};
 use crate::tracking::histories::with_histories;
 use crate::tracking::partitions::reveal;
+use crate::tracking::scopes::gain::switch;
 use crate::tracking::table::{self, Part, Tracked};
 use crate::tracking::{blank, first, merge, stage};
 use gundb_core::StreamId;
@@ -43,6 +44,10 @@ pub enum Left {
 
 /// Takes one step. The transaction has no changes of the table that are not events yet.
 pub fn step(tracked: &Tracked, rewrite: Rewrite) -> Result<Left> {
+    if switch::is_due(tracked)? {
+        let is_done = !is_restoring()? && switch::catch_up(tracked)?;
+        return Ok(if is_done { Left::Rewrite(Rewrite::default()) } else { Left::Waiting });
+    }
     let is_outdated = tracked.declarations.own_layout()?.is_some_and(|layout| layout.types.is_empty());
     let overrules = !first::to_overrule(tracked).is_empty();
     let is_reattached = !reveal::reattached(tracked)?.is_empty();
@@ -52,7 +57,7 @@ pub fn step(tracked: &Tracked, rewrite: Rewrite) -> Result<Left> {
         return Ok(Left::Nothing);
     }
     let awaits_cut = spi::with_latest_snapshot(|| catalog::awaited_cut(StreamId::of_name(&tracked.stream)))?.is_some();
-    if awaits_cut || restore::is_open() || catalog::is_being_restored()? || standing()? != Standing::Settled {
+    if awaits_cut || is_restoring()? {
         return Ok(Left::Waiting);
     }
     match tracked.declarations.origin {
@@ -64,6 +69,10 @@ pub fn step(tracked: &Tracked, rewrite: Rewrite) -> Result<Left> {
         Some(_) if overrules => first::amend(tracked).map(|()| Left::Rewrite(rewrite)),
         Some(_) => rewrite_some(tracked, rewrite),
     }
+}
+
+fn is_restoring() -> Result<bool> {
+    Ok(restore::is_open() || catalog::is_being_restored()? || standing()? != Standing::Settled)
 }
 
 /// Does at once all that can be done for a table.

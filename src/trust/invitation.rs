@@ -8,6 +8,7 @@ use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::boundary;
 use crate::pg::call::ret;
 use crate::replication::keyring::{self, decide};
+use crate::replication::link_configuration;
 use crate::replication::{peer, url};
 use crate::settings;
 use crate::sql_function;
@@ -47,7 +48,7 @@ fn usual(name: &str, address: Option<&str>) -> Result<(Terms, Option<String>)> {
     Ok((terms, address.or_else(settings::address).filter(|address| !address.is_empty() && !is_only_key)))
 }
 
-fn invite(terms: Terms, address: Option<String>, valid_ms: Option<u64>) -> Result<Invite> {
+fn invite(mut terms: Terms, address: Option<String>, valid_ms: Option<u64>) -> Result<Invite> {
     let own = catalog::name_of_site(&run::site()?)?;
     if terms.name == own {
         return decide(|keys| gundb_trust::invite(keys, &own, &terms, None, None, Invitation::VALID_MS));
@@ -58,6 +59,11 @@ fn invite(terms: Terms, address: Option<String>, valid_ms: Option<u64>) -> Resul
     {
         let hint = "Tables get scopes from the option scope of gundb.track_schema().";
         crate::pg::boundary::warning_with_hint(format!("no table has scopes, so {} gets all rows", terms.name), hint)?;
+    }
+    // Through an old stream, a new site could write any scope.
+    if !catalog::scoped_tables(None)?.is_empty() && catalog::link_filters()?.iter().all(|link| link.peer != terms.name)
+    {
+        terms.push = link_configuration::within_scopes(&terms.push, None)?.patterns().map(str::to_owned).collect();
     }
     let present = catalog::find_peer(&terms.name)?;
     let role = format!("gundb_{}", terms.name);

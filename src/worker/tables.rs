@@ -12,6 +12,7 @@ use crate::pg::subtransaction;
 use crate::state::place::{Standing, standing};
 use crate::tracking::concerned::Concerned;
 use crate::tracking::options::{declare, follow, ranges};
+use crate::tracking::scopes::gain::switch;
 use crate::tracking::table::Tracked;
 use crate::tracking::upkeep::{self, Left, Rewrite};
 use crate::tracking::{keys, merge, table, used_keys};
@@ -139,6 +140,10 @@ impl KeyBlocks {
     /// Lists the tables to check. Returns false during a restore.
     fn begin_round(&mut self) -> Result<bool> {
         let mut tables = Vec::new();
+        let groups = BTreeSet::from_iter(self.streams.iter().filter_map(|it| catalog::group_of(it).map(str::to_owned)));
+        for group in groups {
+            self.streams.extend(catalog::scoped_with("group", &group)?);
+        }
         if self.streams.contains(SYSTEM_STREAM) {
             self.read_definitions()?;
             tables = catalog::tracked_tables()?;
@@ -195,6 +200,7 @@ impl KeyBlocks {
                 Ok(try_lock(*table)
                     && tracked.table == *table
                     && table::is_current(tracked)
+                    && !switch::is_due(tracked)?
                     && keys.still_holds(*table)?)
             };
             let all = || if_possible(|| some.iter().map(holds).collect::<Result<Vec<_>>>());

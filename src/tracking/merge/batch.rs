@@ -10,7 +10,7 @@ use crate::pg::scan::Visibility;
 use crate::state::deferred::DeferredWork;
 use crate::state::{shared, transaction};
 use crate::tracking::begin::Snapshot;
-use crate::tracking::content::Content;
+use crate::tracking::content::{Content, Row};
 use crate::tracking::histories::{Histories, each_history, with_histories};
 use crate::tracking::merge::holders::Holder;
 use crate::tracking::merge::job::Job;
@@ -148,11 +148,17 @@ fn rewrite_where(tracked: &Tracked, lack: Lack, is_wanted: impl Fn(&[Change]) ->
 
 /// Deletes the rows of a part without events. The caller has locked all writers out of the table.
 pub fn remove_all(part: &Tracked) -> Result<()> {
+    // SAFETY: a row of the table.
+    remove_where(part, |row| unsafe { part.has_row(row) })
+}
+
+/// Like [`remove_all`], for some of the rows.
+pub fn remove_where(part: &Tracked, mut is_surplus: impl FnMut(&Row) -> Result<bool>) -> Result<()> {
     let (mut keys, mut content, snapshot) = (Vec::new(), Content::of(part), Snapshot::latest()?);
     // SAFETY: the relation is open, and these are its rows.
     rows::with_relation(part.table, |relation| unsafe {
         rows::each(relation, snapshot.get(), |row| {
-            part.has_row(row)?.then(|| content.key(row)).transpose().map(|it| keys.extend(it))
+            is_surplus(row)?.then(|| content.key(row)).transpose().map(|it| keys.extend(it))
         })
     })?;
     with_writer(part, Triggers::Replica, |writer| {

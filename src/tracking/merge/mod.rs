@@ -36,7 +36,7 @@ mod target;
 mod writer;
 
 pub use arrival::{bring_in, finish_moves, mark_late, shares};
-pub use batch::{fill, refresh, remove_all, rewrite, rewrite_all, rewrite_spoken};
+pub use batch::{fill, refresh, remove_all, remove_where, rewrite, rewrite_all, rewrite_spoken};
 pub use clash::columns as unique_columns;
 pub use input::Input;
 pub use late::{retry, retry_displaced, retry_due};

@@ -81,9 +81,11 @@ fn track_schema(arguments: &Arguments) -> Result<Vec<Attempt>> {
     rules.choose(arguments.skip.clone(), arguments.tables.is_none(), arguments.begins, &tables)?;
     let is_named = |table: &SchemaTable| arguments.tables.is_some() && arguments.concerns(table);
     let scopes = ScopePlan::make(schema, &tables, is_named, &rules, &arguments.options, &arguments.each)?;
-    let is_held_up = scopes.is_first && scopes.has_doubts();
+    let is_held_up = scopes.is_held_up();
     dry_run |= is_held_up;
+    scopes.warn(&tables, arguments.dry_run)?;
     if !dry_run {
+        scopes.lock()?;
         rules.declare()?;
     }
     let each = declare::for_each_table(schema, &scopes.each, dry_run)?;
@@ -107,11 +109,18 @@ fn track_schema(arguments: &Arguments) -> Result<Vec<Attempt>> {
         let request = Request { scopes: scopes.choice(table), ..request };
         let plan = Plan::of(table, &request, &rules)?;
         let differing_parent = parents.of(table.oid).iter().find(|parent| differing.contains(*parent));
-        let outcome = match (refusal.map_or_else(|| plan.predict(), |it| Ok(Outcome::Refused(it)))?, differing_parent) {
-            (Outcome::Tracked | Outcome::Joined, _) if is_held_up && !arguments.dry_run => Outcome::Waits(
-                "nothing is tracked until the scopes of all tables are settled; then call again".to_owned(),
-            ),
+        let predicted = match refusal.map_or_else(|| plan.predict(), |it| Ok(Outcome::Refused(it)))? {
+            Outcome::Already if scopes.gains(table) => Outcome::Tracked,
+            predicted => predicted,
+        };
+        let outcome = match (predicted, differing_parent) {
+            (Outcome::Tracked | Outcome::Joined, _) if is_held_up && !arguments.dry_run => {
+                Outcome::Waits("nothing changes until the scopes of all tables are settled; then call again".to_owned())
+            }
             (predicted, _) if dry_run => predicted,
+            (predicted, _) if scopes.gains(table) => {
+                plan.carry_out(predicted).and_then(|it| scopes.gain(table).map(|()| it))?
+            }
             (Outcome::Joined, Some(&parent)) => Outcome::Refused(Refusal::for_parent(parent)?),
             (Outcome::Tracked | Outcome::Joined, _) if !budget.take()? => Outcome::Waits(
                 "this transaction has no room for more locks; the worker tracks it after the commit".to_owned(),
@@ -129,7 +138,6 @@ fn track_schema(arguments: &Arguments) -> Result<Vec<Attempt>> {
         };
         attempts.insert(at, Attempt { table: table.oid, request, outcome, forecast });
     }
-    scopes.warn_of_wide_links()?;
     let attempts: Vec<Attempt> = attempts.into_values().collect();
     if !dry_run {
         hand_to_worker(&attempts)?;

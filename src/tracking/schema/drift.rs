@@ -145,7 +145,8 @@ fn missing_tables(schema: &str, rules: &Rules, known: &Known, found: &mut Vec<Pr
 /// Adds the columns that other sites have and this site has never had.
 fn missing_columns(tracked: &Tracked, found: &mut Vec<Problem>) -> Result<()> {
     let (declarations, properties) = (&tracked.declarations, &tracked.properties);
-    let excluded = declarations.choices().exclude;
+    let mut excluded = declarations.choices().exclude;
+    excluded.extend(declarations.gaining.as_ref().map(|_| catalog::SCOPE_COLUMN.to_owned()));
     // A column of the same name was replaced at the other site, which has a warning of its own.
     let is_known = |name: &String, property: &String| {
         properties.values().any(|own| own.0 == *name || own.1 == *property)

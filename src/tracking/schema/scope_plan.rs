@@ -2,19 +2,22 @@
 
 use crate::catalog::{self, SchemaTable};
 use crate::error::{Error, Result, state};
-use crate::pg::boundary;
 use crate::tracking::options::definitions;
-use crate::tracking::schema::drift::list;
 use crate::tracking::schema::outcome::Refusal;
 use crate::tracking::schema::rules::Rules;
+use crate::tracking::schema::scope_forecast;
 use crate::tracking::scopes::choice::{Choice, Choices, Doubt};
-use crate::tracking::{links, table};
+use crate::tracking::scopes::gain::switch;
+use crate::tracking::table::{self, Tracked};
 use gundb_core::tracked::options::{Scope, TableOptions};
 use std::collections::BTreeMap;
+use std::rc::Rc;
 
 #[derive(Default)]
 pub struct ScopePlan {
     choices: Choices,
+    /// The tracked tables that gain scopes, and whether each becomes a child.
+    gaining: Vec<(Rc<Tracked>, bool)>,
     /// True if the schema gets its first scopes.
     pub is_first: bool,
     /// The options for each table that are to be kept. A schema has scopes once these have `scope`.
@@ -39,7 +42,7 @@ impl ScopePlan {
             let each = TableOptions { scope: None, group: None, ..each.clone() };
             let marked = options.iter().filter(|(_, one)| matches!(one.scope, Some(Scope::None(_))));
             let choices = Choices(marked.map(|(name, _)| (name.clone(), Ok(Choice::Everywhere))).collect());
-            return Ok(ScopePlan { choices, each, is_first: false });
+            return Ok(ScopePlan { choices, each, ..ScopePlan::default() });
         }
         if !catalog::takes_options()? {
             let error = Error::new(state::WRONG_STATE, "scopes need version 0.5.0 of the extension");
@@ -53,25 +56,44 @@ impl ScopePlan {
             shared.extend((is_wanted || catalog::is_tracked(table.oid)?).then_some(table));
         }
         let mut choices = Choices::make(&shared, options, &each.clone().or(&before), is_first)?;
+        let (mut gaining, names_tables) = (Vec::new(), tables.iter().any(&is_named));
         for table in shared {
             let Some((tracked, verdict)) = table::find(table.oid)?.zip(choices.0.get_mut(&table.name)) else {
                 continue;
             };
             let present = Choice::of(&tracked)?;
-            if verdict.as_ref().is_ok_and(|choice| *choice != present) {
-                let why = if tracked.is_divided() {
-                    "its scopes cannot be changed"
-                } else {
-                    "it is tracked without scopes already"
-                };
-                *verdict = Err(Doubt { why: why.to_owned(), fix: None });
+            let Some(choice) = verdict.as_ref().ok().filter(|choice| **choice != present) else { continue };
+            let why = if present != Choice::Everywhere {
+                Some("its scopes cannot be changed".to_owned())
+            } else if names_tables && !is_named(table) {
+                Some("it would gain scopes, but the argument tables does not name it".to_owned())
+            } else {
+                switch::obstacle(&tracked)?
+            };
+            match why {
+                Some(why) => *verdict = Err(Doubt { why, fix: None }),
+                None => gaining.push((tracked, matches!(choice, Choice::Child { .. }))),
             }
         }
-        Ok(ScopePlan { choices, is_first, each })
+        Ok(ScopePlan { choices, gaining, is_first, each })
     }
 
-    pub fn has_doubts(&self) -> bool {
-        self.choices.0.values().any(|verdict| verdict.is_err())
+    /// Returns true if the call must change nothing, since tables would get scopes while others are in doubt.
+    pub fn is_held_up(&self) -> bool {
+        (self.is_first || !self.gaining.is_empty()) && self.choices.0.values().any(|verdict| verdict.is_err())
+    }
+
+    pub fn lock(&self) -> Result<()> {
+        if self.gaining.is_empty() { Ok(()) } else { switch::lock(&self.gaining) }
+    }
+
+    pub fn gains(&self, table: &SchemaTable) -> bool {
+        self.gaining.iter().any(|(tracked, _)| tracked.table == table.oid)
+    }
+
+    /// Gives a tracked table its scopes. A failure ends the call, or the table would go on reaching all sites.
+    pub fn gain(&self, table: &SchemaTable) -> Result<()> {
+        self.choice(table).filter(|_| self.gains(table)).map_or(Ok(()), |choice| switch::declare(table.oid, &choice))
     }
 
     /// Returns a number that is greater for a child than for its parent.
@@ -88,20 +110,14 @@ impl ScopePlan {
         Some(Refusal { sqlstate: *state::INVALID_PARAMETER, why, fix: Vec::from_iter(fix) })
     }
 
-    /// Names the peers that get all scopes of a group, in the first call and its dry runs.
-    pub fn warn_of_wide_links(&self) -> Result<()> {
-        let any_scope = |choice: &Choice| {
-            if let Choice::Column { group, .. } = choice { Some(format!("{group}/\u{1}")) } else { None }
-        };
-        let names = Vec::from_iter(self.choices.0.values().flatten().filter_map(any_scope));
-        let links = if self.is_first { links::all()? } else { Vec::new() };
-        let peers = Vec::from_iter(
-            links.into_iter().filter(|link| names.iter().any(|it| link.sends(it))).map(|link| link.peer),
-        );
-        if peers.is_empty() {
+    /// Warns of what new scopes mean for peers and conflicts, and in a dry run for references.
+    pub fn warn(&self, tables: &[SchemaTable], is_dry_run: bool) -> Result<()> {
+        if !self.is_first && self.gaining.is_empty() {
             return Ok(());
         }
-        let hint = "To give one only its own, set pull and push to '{*, !*/*, */VALUE}' before the scopes begin.";
-        boundary::warning_with_hint(format!("these peers get all scopes: {}", list(&peers)), hint)
+        let gaining = Vec::from_iter(self.gaining.iter().map(|(tracked, _)| &**tracked));
+        scope_forecast::warn_of_links(&self.choices, &gaining)?;
+        scope_forecast::warn_of_conflicts(&gaining)?;
+        if is_dry_run { scope_forecast::warn_of_references(&self.choices, tables) } else { Ok(()) }
     }
 }

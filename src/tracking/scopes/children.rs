@@ -16,6 +16,7 @@ use crate::tracking::column::Column;
 use crate::tracking::content::{Row, is_same};
 use crate::tracking::declarations::Scoping;
 use crate::tracking::forget::tracked_by;
+use crate::tracking::lookup::with_latest_row;
 use crate::tracking::options::home;
 use crate::tracking::partitions::hidden;
 use crate::tracking::table::{self, Tracked};
@@ -25,9 +26,8 @@ use std::rc::Rc;
 /// A child with its parent, both of which have all columns of the declaration.
 pub struct Family<'a> {
     child: &'a Tracked,
-    parent: Rc<Tracked>,
+    pub parent: Rc<Tracked>,
     by: &'a [(String, String)],
-    pub kinship: Kinship,
 }
 
 impl<'a> Family<'a> {
@@ -40,15 +40,19 @@ impl<'a> Family<'a> {
             Err(Error::new(state::WRONG_STATE, message).into())
         };
         let Some(parent) = tracked_by(name)? else { return unfit("which must be tracked first") };
-        let columns = by.iter().map(|(by, to)| child.column(by).zip(parent.column(to))).collect::<Option<Vec<_>>>();
-        let Some((scope, columns)) = parent.scope_column().zip(columns) else {
+        let has_both = |(by, to): &(String, String)| child.column(by).and(parent.column(to)).is_some();
+        if parent.scope_column().is_none() || !by.iter().all(has_both) {
             return unfit("and needs the columns that lead there");
-        };
-        let quoted = |column: &Column| quote_identifier(&column.name);
-        let pairs = columns.iter().map(|(by, to)| Ok((quoted(by), quoted(to), catalog::equality_of(to.base.0)?)));
-        let (scope, pairs) = (quoted(scope), pairs.collect::<Result<_>>()?);
-        let kinship = Kinship { child: child.table, parent: parent.table, scope, pairs };
-        Ok(Some(Family { child, parent, by, kinship }))
+        }
+        Ok(Some(Family { child, parent, by }))
+    }
+
+    pub fn kinship(&self) -> Result<Kinship> {
+        let (quoted, pairs) = (|column: &Column| quote_identifier(&column.name), self.referring().zip(self.referred()));
+        let pairs = pairs.map(|(by, to)| Ok((quoted(by), quoted(to), catalog::equality_of(to.base.0)?)));
+        let (scope, pairs) =
+            (self.parent.scope_column().map(quoted).unwrap_or_default(), pairs.collect::<Result<_>>()?);
+        Ok(Kinship { child: self.child.table, parent: self.parent.table, scope, pairs })
     }
 
     /// Raises an error if a row that comes with a partition lacks the scope of its parent.
@@ -57,8 +61,7 @@ impl<'a> Family<'a> {
     /// The row is one of the child's.
     pub unsafe fn refuse_stray(&self, row: &Row, partition: &str) -> Result<()> {
         // SAFETY: the caller's promise.
-        let is_unset = unsafe { self.child.scope_of(row)? }.is_none();
-        if !is_unset || self.kinship.scope_of_parent(values(self.referring(), row), true)?.flatten().is_none() {
+        if unsafe { self.child.scope_of(row)?.is_some() || self.scope_of_parent(row, true)?.flatten().is_none() } {
             return Ok(());
         }
         let message = format!("table {partition} has a row without the scope of its parent");
@@ -73,18 +76,41 @@ impl<'a> Family<'a> {
         Ok(!is_moved && catalog::late_streams(self.parent.table)?.iter().any(|late| Some(*late) == part.id().scope))
     }
 
-    fn referring(&self) -> impl Iterator<Item = &Column> {
+    /// Returns the scope of a row's parent, if that exists. With `locks`, it cannot move until the transaction ends.
+    ///
+    /// # Safety
+    /// The row is one of the child's.
+    pub unsafe fn scope_of_parent(&self, row: &Row, locks: bool) -> Result<Option<Option<String>>> {
+        use pg_sys::{INT2OID, INT4OID, INT8OID, TEXTOID, UUIDOID, VARCHAROID};
+        let parent = &*self.parent;
+        let value = |number: &usize| {
+            let key = &parent.columns[*number];
+            let (by, _) = self.referring().zip(self.referred()).find(|(_, to)| to.place == key.place)?;
+            let is_plain = [INT2OID, INT4OID, INT8OID, TEXTOID, UUIDOID, VARCHAROID].contains(&key.base.0);
+            row.value(by).filter(|_| is_plain && by.base.0 == key.base.0)
+        };
+        let key = parent.key.iter().map(value).collect::<Option<Vec<_>>>();
+        if let Some(key) = key.filter(|key| key.len() == self.by.len() && !parent.is_partitioned)
+            // SAFETY: values of the key's types, and a row of the parent.
+            && let Some(scope) = unsafe { with_latest_row(parent, &key, locks, |row| parent.scope_of(row))? }
+        {
+            return Ok(Some(scope));
+        }
+        self.kinship()?.scope_of_parent(values(self.referring(), row), locks)
+    }
+
+    pub fn referring(&self) -> impl Iterator<Item = &Column> {
         self.by.iter().filter_map(|(by, _)| self.child.column(by))
     }
 
-    fn referred(&self) -> impl Iterator<Item = &Column> {
+    pub fn referred(&self) -> impl Iterator<Item = &Column> {
         self.by.iter().filter_map(|(_, to)| self.parent.column(to))
     }
 
     /// The application has not changed these rows, so neither its triggers nor their homes have a say.
     fn touch_children(&self, values: Typed, scope: Option<&str>) -> Result<()> {
         let _away = home::away();
-        in_replica_mode(Oid::INVALID, || self.kinship.touch_children(values, scope))
+        in_replica_mode(Oid::INVALID, || self.kinship()?.touch_children(values, scope))
     }
 }
 
@@ -119,10 +145,7 @@ pub unsafe fn with_scope(trigger: &pg_sys::TriggerData) -> Result<pg_sys::HeapTu
         // A parent that moves finds the children that it has had before.
         let is_new = old.as_ref().is_none_or(|old| !family.referring().all(|column| is_same(column, old, &new)));
         let before = old.as_ref().unwrap_or(&new);
-        let scope = match (
-            family.kinship.scope_of_parent(values(family.referring(), &new), is_new)?,
-            child.scope_of(before)?,
-        ) {
+        let scope = match (family.scope_of_parent(&new, is_new)?, child.scope_of(before)?) {
             (Some(other), own)
                 if is_new || other != own && !family.may_have_pending_parent(&child.part_of(before)?)? =>
             {
@@ -145,7 +168,8 @@ pub unsafe fn before_commit(trigger: &pg_sys::TriggerData) -> Result<()> {
     // SAFETY: the caller's promise.
     let ((child, partition), row) = unsafe { (table::of_trigger(trigger)?, Row::of_slot(written(trigger).1)) };
     let (row, Some(family)) = (row.in_root(partition.as_deref()), Family::of(&child)?) else { return Ok(()) };
-    let scope = family.kinship.scope_of_parent(values(family.referring(), &row), true)?.flatten();
+    // SAFETY: a row of the child.
+    let scope = unsafe { family.scope_of_parent(&row, true)? }.flatten();
     scope.map_or(Ok(()), |_| family.touch_children(values(family.referring(), &row), None))
 }
 
@@ -173,7 +197,7 @@ pub unsafe fn follow(parent: &Tracked, old: &Row, new: &Row) -> Result<()> {
                 format!("the hidden rows of table {} stay in their scope", catalog::quoted_table(child.table)?);
             warning_with_hint(message, "If this row has children there, update them at a site that shows them.")?;
         }
-        family.kinship.lock_parent(values(family.referred(), new))?;
+        family.kinship()?.lock_parent(values(family.referred(), new))?;
         family.touch_children(values(family.referred(), new), scope.as_deref())?;
     }
     Ok(())

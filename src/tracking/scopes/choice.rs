@@ -39,7 +39,7 @@ pub struct Choices(pub HashMap<String, Verdict>);
 impl Choice {
     /// Returns the choice that a table has.
     pub fn of(tracked: &Tracked) -> Result<Choice> {
-        let Some(scoping) = tracked.scoping() else { return Ok(Choice::Everywhere) };
+        let Some(scoping) = tracked.declarations.declared_scoping() else { return Ok(Choice::Everywhere) };
         let name = |table: &Tracked, property: &String| table.column(property).map_or(property, |it| &it.name).clone();
         let Some(stream) = &scoping.parent else {
             return Ok(Choice::Column { name: name(tracked, &scoping.column), group: scoping.group.clone() });

@@ -5,6 +5,7 @@ use crate::catalog::{self, QualifiedName, SCOPE_COLUMN, TABLE_SCOPED};
 use crate::error::{Error, Result, state};
 use crate::pg::boundary;
 use crate::pg::{partition, spi};
+use crate::state::transaction;
 use crate::tracking::blank;
 use crate::tracking::declarations::{Declarations, Scoping};
 use crate::tracking::options::definitions;
@@ -30,6 +31,7 @@ pub fn begin(table: Oid, stream: &str, origin: SiteId, choice: Option<&Choice>) 
         refuse_gain(table, None, Some(choice))?;
     }
     let Some(scoping) = scoping(table, origin, choice, |name| name.to_owned())? else { return Ok(()) };
+    add_column(table, Some(&scoping))?;
     declare(table, stream, &scoping)
 }
 
@@ -50,7 +52,9 @@ pub fn refuse_gain(table: Oid, present: Option<&Scoping>, choice: Option<&Choice
     if present.is_some() || choice.is_none_or(|choice| *choice == Choice::Everywhere) {
         return Ok(());
     }
-    Err(unfit(table, "it has a history without scopes")?.hint("The option stream gives it a new history.").into())
+    Err(unfit(table, "it has a history without scopes")?
+        .hint("Track it with \"scope\": false first, then give it scopes.")
+        .into())
 }
 
 /// Keeps deliveries out of a table's scopes while its rows are compared with them.
@@ -78,6 +82,7 @@ pub fn scoping(
                 column: property(name),
                 parent: None,
                 by: Vec::new(),
+                gained: None,
             }));
         }
         Choice::Child { parent, by, to } => (parent, by, to),
@@ -91,7 +96,7 @@ pub fn scoping(
         |name: &String| parent.all_columns().find(|it| it.name == *name).map_or(name, |it| &it.declared).clone();
     let by = by.iter().zip(to).map(|(by, to)| (property(by), of_parent(to))).collect();
     let (group, column) = (above.group.clone(), SCOPE_COLUMN.to_owned());
-    Ok(Some(Scoping { origin, group, column, parent: Some(parent.stream.clone()), by }))
+    Ok(Some(Scoping { origin, group, column, parent: Some(parent.stream.clone()), by, gained: None }))
 }
 
 pub fn declare(table: Oid, stream: &str, scoping: &Scoping) -> Result<()> {
@@ -106,7 +111,10 @@ pub fn declare(table: Oid, stream: &str, scoping: &Scoping) -> Result<()> {
     if stream.contains('/') {
         return Err(unfit(table, "the name of its stream has a slash")?.hint("Give it the option stream.").into());
     }
-    add_column(table, Some(scoping))?;
+    // Links stop carrying the table's own stream.
+    transaction::with(|t| t.peers_changed = true);
+    let entry = serde_json::json!({ "stream": stream, "group": scoping.group, "parent": scoping.parent });
+    catalog::define_for_table(catalog::SCOPES_LISTED, catalog::SCOPES_KEY, &entry)?;
     catalog::define_for_table(TABLE_SCOPED, stream, scoping)
 }
 
@@ -139,7 +147,7 @@ pub fn prepare(tracked: &Tracked) -> Result<()> {
         Family::of(tracked)?;
     }
     if !catalog::is_empty(tracked.table)? {
-        Family::of(tracked)?.map_or(Ok(()), |family| in_replica_mode(Oid::INVALID, || family.kinship.fill()))?;
+        Family::of(tracked)?.map_or(Ok(()), |family| in_replica_mode(Oid::INVALID, || family.kinship()?.fill()))?;
     }
     catalog::create_scope_triggers(tracked.table)
 }

@@ -77,9 +77,7 @@ pub fn problems(tracked: &Tracked) -> Result<Vec<Problem>> {
 pub fn bypass(label: &str, held: &Clock) -> Result<Option<Problem>> {
     let Some(head) = held.iter().next() else { return Ok(None) };
     let site = catalog::name_of_site(&head.site)?;
-    let message = format!(
-        "Site {site} has written table {label} without its scopes. No table shows that, and any site may get it."
-    );
+    let message = format!("Site {site} has written table {label} without its scopes. No table shows that.");
     let advice = "Update gundb there. A device must append to GROUP/VALUE, with keys TABLE/KEY.";
     Ok(Some(Problem::critical(Code::ScopesBypassed, message).advise(advice)))
 }

@@ -361,3 +361,32 @@ async fn old_sites_show_the_same_rows_of_a_query_or_say_that_they_cannot() {
     assert!(String::from_utf8_lossy(&health.stdout).contains("cannot read version"), "{health:?}");
     until(&hub, "SELECT bool_or(message LIKE '%of_old%lacks the view''s key%') FROM gundb.problem").await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs the last release: make test-mixed"]
+async fn old_site_writes_and_relays_a_table_that_gains_scopes() {
+    use crate::scripted::until;
+    use crate::trust::until_says;
+    const TABLE: &str = "CREATE TABLE sale (id int PRIMARY KEY, shop text)";
+    const ROWS: &str = "SELECT array_agg(id ORDER BY id)::text FROM sale";
+    const PROBLEMS: &str = "SELECT status || ' ' || message FROM gundb.health WHERE \"check\" = 'tables'";
+    let join = async |site: &Session, url: &str| {
+        site.run(&format!("{TABLE}; SELECT gundb.add_peer('above', '{url}')")).await;
+        until(site, "SELECT gundb.sync_now('above')").await;
+        site.run("SELECT gundb.track_schema(begins => false)").await;
+        until(site, "SELECT count(*) > 0 FROM sale").await;
+    };
+    let ((new, hub, at_hub), old) = (hub(&Postgres::fifteen()).await, Cluster::start(&Postgres::previous(), &[]));
+    hub.run(&format!("{TABLE}; INSERT INTO sale VALUES (1, 'north'), (2, 'south'); SELECT gundb.track_schema()")).await;
+    let (relay, north) = (old.database("relay").await, new.database("north").await);
+    join(&relay, &at_hub).await;
+    relay.run("CREATE ROLE north LOGIN; SELECT gundb.grant_peer('north', pull => '{*, !*/*, */north, !sale}')").await;
+    hub.run(r#"SELECT gundb.track_schema(options => '{"*": {"scope": "shop"}}')"#).await;
+    until_says(&relay, PROBLEMS, "lacks \"update gundb\"").await;
+    until_says(&hub, PROBLEMS, "CRITICAL These sites see no changes").await;
+    relay.run("INSERT INTO sale VALUES (3, 'north'), (4, 'south')").await;
+    join(&north, &url(old.home(), "north", "relay")).await;
+    north.run("INSERT INTO sale VALUES (5, 'north')").await;
+    until_says(&hub, ROWS, "{1,2,3,4,5}").await;
+    until_says(&north, ROWS, "{1,3,5}").await;
+}

@@ -9,8 +9,9 @@ from storm.scopes.world import Fault, World
 
 def describe(worlds: Sequence[World]) -> str:
     return ", ".join(
-        f"{sum(one.done[action] for one in worlds)} times {action}" for action in ("move", "forget", "grant", "restore")
+        f"{sum(one.done[action] for one in worlds)} times {action}"
+        for action in ("move", "forget", "grant", "restore", "gain", "step", "cut")
     )
 
 
-sys.exit(main("scopes", lambda seed, servers, _: World(seed, servers), Fault, describe))
+sys.exit(main("scopes", World, Fault, describe))

@@ -1,26 +1,33 @@
 """A hub and two shops that write, move and forget sales while they are apart. Both shops have the scope `mall`.
 
 Each text in a row names the row's scope. No shop may store the text of a scope that it was never granted.
+In some lives the tables gain their scopes midway, the shops follow the hub's migrations, or the histories are cut.
 """
 
 import json
 from collections import Counter
 from collections.abc import Mapping
 from enum import Enum
+from pathlib import Path
 
 import psycopg
 
 from storm.dice import Dice
-from storm.server import Server, holds_within, wait_until
+from storm.holdings import EVENTS_PER_ROW, SHORT, last_cut, write_for_cut
+from storm.server import TIMEOUT, Server, holds_within, run_program, wait_until
 from storm.site import Dump, Record, Site
+from storm.steps.statements import OWN
 from storm.verdict import Finding, Verdict
 
 STEPS = 45
 SCOPES = ("north", "south", "mall", "office")
 ACTIONS = {"sell": 8, "add": 6, "extend": 4, "label": 3, "move": 5, "delete": 2, "forget": 1, "revert": 1, "carry": 14}
+ACTIONS |= {"number": 3, "migrate": 2}
 
+EMPTY = "CREATE EXTENSION gundb; SELECT gundb.grant_admin('app'); GRANT CREATE ON DATABASE {0} TO app;"
 TABLES = """
-CREATE EXTENSION gundb; SELECT gundb.grant_admin('app'); CREATE SCHEMA app AUTHORIZATION app; SET ROLE app;
+SET ROLE app; CREATE SCHEMA app;
+CREATE TABLE app.till (shop text PRIMARY KEY, last int NOT NULL DEFAULT 1);
 CREATE TABLE app.sale (id int PRIMARY KEY, shop text, mark text, code text UNIQUE, total int NOT NULL DEFAULT 0);
 CREATE TABLE app.item (id int PRIMARY KEY, sale int REFERENCES app.sale ON DELETE CASCADE INITIALLY DEFERRED,
                        mark text);
@@ -28,20 +35,27 @@ CREATE TABLE app.tax (id int PRIMARY KEY REFERENCES app.item ON DELETE CASCADE I
 PARTITIONS = """ PARTITION BY RANGE (id);
 CREATE TABLE app.tax_1 PARTITION OF app.tax FOR VALUES FROM (0) TO (9);
 CREATE TABLE app.tax_2 PARTITION OF app.tax DEFAULT"""
-OPTIONS = json.dumps({"*": {"scope": "shop"}, "sale": {"sum": ["total"]}})
-ROWS = """SELECT ARRAY['sale/' || id, r::text] FROM app.sale r WHERE shop = '{0}'
-UNION ALL SELECT ARRAY['item/' || id, r::text] FROM app.item r WHERE gundb_scope = '{0}'
-UNION ALL SELECT ARRAY['tax/' || id, r::text] FROM app.tax r WHERE gundb_scope = '{0}'"""
+OPTIONS = {"sale": {"sum": ["total"]}, "till": {"series": ["last"]}}
+SHARE, DIVIDE = (
+    f"SELECT FROM gundb.track_schema('app', strict => true, options => '{json.dumps({**OPTIONS, **more})}')"
+    for more in ({}, {"*": {"scope": "shop"}})
+)
+MARK = """UPDATE app.sale SET mark = 'mark-' || shop;
+UPDATE app.item i SET mark = 'mark-' || shop FROM app.sale s WHERE s.id = i.sale"""
+ROWS = """SELECT ARRAY['sale/' || id, to_jsonb(r)::text] FROM app.sale r WHERE shop = '{0}'
+UNION ALL SELECT ARRAY['item/' || id, to_jsonb(r)::text] FROM app.item r WHERE gundb_scope = '{0}'
+UNION ALL SELECT ARRAY['tax/' || id, to_jsonb(r)::text] FROM app.tax r WHERE gundb_scope = '{0}'"""
 SCOPE_OF = "SELECT shop FROM app.sale WHERE id = {0}"
 
 
 class Fault(Enum):
     LEAK = "text outside its scope"
     LOST = "sale or amount that is lost or doubled"
+    NUMBER_TWICE = "number that a series has given twice"
 
 
 class World:
-    def __init__(self, seed: int, servers: Mapping[int, Server]) -> None:
+    def __init__(self, seed: int, servers: Mapping[int, Server], program: Path) -> None:
         self.dice, self.servers, self.record = Dice(f"scopes {seed}"), servers, Record()
         self.sites: dict[str, Site] = {}
         self.grants = {"a": set(SCOPES), "b": {"north", "mall"}, "c": {"south", "mall"}}
@@ -50,53 +64,103 @@ class World:
         self.totals: dict[int, int] = {}
         self.backup: tuple[Dump, str] | None = None
         self.done: Counter[str] = Counter()
+        self.program, self.follows = program, self.dice.chance("follow", 25)
+        # The sites that have had the tables without scopes.
+        self.earlier = self.dice.pick("earlier", ["", "", "ab", "abc"])
+        self.numbers: set[tuple[str, str]] = set()
 
     def run(self) -> None:
-        for name in self.grants:
+        for name in self.earlier or self.grants:
             self.begin(name, self.dice.part(name))
         steps = [(self.dice.weighted(at, ACTIONS), self.dice.part(at)) for at in range(STEPS)]
+        if self.earlier:
+            steps.insert(5 + self.dice.below("gain", 20), ("gain", self.dice))
         if self.dice.chance("grant", 30):
             steps.insert(self.dice.below("granted", STEPS), ("grant", self.dice.part("grant")))
+        if self.dice.chance("cut", 15):
+            steps.insert(27 + self.dice.below("closed", 15), ("cut", self.dice))
         if self.dice.chance("restore", 25):
             steps.insert(30, ("restore", self.dice))
             steps.insert(self.dice.below("backup", 30), ("back_up", self.dice))
         for action, dice in steps:
-            site = self.sites[dice.pick("site", "bc" if action in ("back_up", "restore", "carry") else "abc")]
+            names = "b" if action in ("back_up", "restore") else list(self.sites)[action == "carry" :]
             self.done[action] += 1
-            getattr(self, action)(site, dice)
+            getattr(self, action)(self.sites[dice.pick("site", names)], dice)
         self.judge()
 
     def begin(self, name: str, dice: Dice) -> None:
-        dump = Dump(TABLES + (PARTITIONS if dice.chance("partitions", 50) else ""), 0, {})
-        site = self.sites[name] = Site(name, self.servers[dice.pick("version", [15, 18])], self.record, dump)
+        tables = TABLES + (PARTITIONS if dice.chance("partitions", 50) else "")
+        dump = Dump(EMPTY.format(name) + ("" if self.follows and name != "a" else tables), 0, {})
+        version = 15 if self.follows and name == "a" else dice.pick("version", [15, 18])
+        site = self.sites[name] = Site(name, self.servers[version], self.record, dump)
+        site.admin.ask(f"SELECT gundb.set_site_name('{name}')")
         if name == "a":
             for at in range(dice.below("earlier", 4)):
                 self.sell(site, dice.part(at))
-            site.app.run(f"SELECT gundb.track_schema('app', strict => true, options => '{OPTIONS}')")
+            site.app.run(
+                f"INSERT INTO app.till SELECT unnest(ARRAY{list(SCOPES)}); {SHARE if self.earlier else DIVIDE}"
+            )
+            if self.follows:
+                run_program([str(self.program), "--store", site.url().replace("peer@", "app@"), "schema", "publish"])
             return
         self.take(site, self.sites["a"])
-        site.app.run("SELECT gundb.track_schema('app', begins => false)")
-        wait_until(lambda: site.admin.ask("SELECT count(*) FROM gundb.tracked_tables()") == [3], "a shop has joined")
+        if self.follows:
+            site.admin.run("SELECT gundb.follow_schema('a', 'app')")
+        else:
+            site.app.run("SELECT gundb.track_schema('app', begins => false)")
+        wait_until(
+            lambda: site.admin.ask("SELECT count(begun_at) FROM gundb.tracked_table") == [4], "a shop has joined"
+        )
+
+        def has_number() -> bool:
+            self.exchange([site])
+            return not site.admin.ask("SELECT 1 FROM gundb.table_problems() WHERE message ~ 'number'")
+
+        wait_until(has_number, "a shop has its number")
+
+    def has_scopes(self, site: Site) -> bool:
+        return not self.earlier or bool(site.admin.ask("SELECT 1 FROM gundb.definition WHERE key = 'scoped/'"))
+
+    def gain(self, _: Site, dice: Dice) -> None:
+        hub = self.sites["a"]
+        wait_until(lambda: not hub.admin.ask("SELECT 1 FROM gundb.pending"), "the hub has settled its clashes")
+        hub.app.run(f"{MARK}; {DIVIDE}")
+        if "c" not in self.sites:
+            self.begin("c", dice.part("c"))
 
     def take(self, site: Site, source: Site) -> int:
-        """Imports the new events of the scopes that both sites have. Returns their number."""
+        """Imports the new events that a link would carry: those of the scopes that both have. Returns their number."""
+        if "a" not in (site.name, source.name) and self.has_scopes(site) != self.has_scopes(source):
+            return 0
         site.note(f"-- imports a bundle of {source.name}")
         names = [f"scope/{scope}" for scope in self.grants[site.name] & self.grants[source.name]]
-        held = "ARRAY(SELECT name FROM gundb.stream_table WHERE name !~ '/' OR name = ANY (%s))"
+        withheld = "[/.]" if site.name != "a" and self.has_scopes(source) else "/"
+        held = f"ARRAY(SELECT name FROM gundb.stream_table WHERE name !~ '{withheld}' OR name = ANY (%s))"
         [clock] = site.admin.ask("SELECT gundb.site_clock()::text")
         bundles = source.admin.ask(f"SELECT gundb.export_bundle({held}, %s::gundb.clock)", names, clock)
         count = sum(site.admin.ask("SELECT new FROM gundb.import_bundle(%s)", bundle)[0] for bundle in bundles)
-        wait_until(lambda: not site.admin.ask("SELECT 1 FROM gundb.staged"), "a bundle is stored")
+        self.settle(site)
         return int(count)
 
+    def settle(self, site: Site) -> None:
+        wait_until(lambda: not site.admin.ask("SELECT 1 FROM gundb.staged"), "a bundle is stored")
+        if self.follows:
+            wait_until(lambda: set(site.admin.ask(OWN)) <= {"done", "unknown"}, "a site has run its steps")
+        if site.name in self.earlier and self.has_scopes(site):
+            wait_until(lambda: site.admin.ask("SELECT 1 FROM gundb.old_stream"), "a site has switched")
+
+    def exchange(self, shops: list[Site]) -> int:
+        hub = self.sites["a"]
+        return sum(self.take(hub, shop) for shop in shops) + sum(self.take(shop, hub) for shop in shops)
+
     def carry(self, shop: Site, dice: Dice) -> None:
-        other = self.sites[dice.pick("other", "aaabc".replace(shop.name, ""))]
+        other = self.sites[dice.pick("other", "".join(["aa", *self.sites]).replace(shop.name, ""))]
         self.take(*((shop, other) if dice.chance("inward", 50) else (other, shop)))
 
     def write(self, site: Site, sql: str) -> bool:
         """Returns false if the application's own constraints refuse it, or if the site must first see its restore."""
         try:
-            site.app.run(sql)
+            site.app.run(sql if self.has_scopes(site) else sql.replace("mark-", "any-"))
         except (psycopg.errors.UniqueViolation, psycopg.errors.ForeignKeyViolation):
             return False
         except psycopg.errors.SerializationFailure:
@@ -106,8 +170,9 @@ class World:
         return True
 
     def sale(self, site: Site, dice: Dice, is_judged: bool = True) -> list[int]:
-        """Returns the key of a sale, if the site shows any."""
-        keys = dice.shuffled("sales", site.app.ask("SELECT id FROM app.sale"))[:1]
+        """Returns the key of a sale in the site's scopes, if it shows any."""
+        own = site.app.ask("SELECT id FROM app.sale WHERE shop = ANY (%s) ORDER BY 1", list(self.grants[site.name]))
+        keys = dice.shuffled("sales", own)[:1]
         if keys and not is_judged:
             self.totals.pop(keys[0], None)
         return keys
@@ -135,7 +200,8 @@ class World:
         return "; ".join(f"UPDATE app.item SET {change} WHERE sale = {sale}" for change in changes)
 
     def add(self, site: Site, dice: Dice) -> None:
-        for key in self.sale(site, dice):
+        any_sale = dice.shuffled("sales", site.app.ask("SELECT id FROM app.sale ORDER BY 1"))[:1]
+        for key in self.sale(site, dice) if self.has_scopes(site) else any_sale:
             if self.write(site, f"UPDATE app.sale SET total = total + 1 WHERE id = {key}") and key in self.totals:
                 self.totals[key] += 1
 
@@ -150,9 +216,39 @@ class World:
     def move(self, site: Site, dice: Dice) -> None:
         to = self.scope(site, dice)
         for key in self.sale(site, dice, is_judged=False):
-            self.write(
-                site, f"UPDATE app.sale SET shop = '{to}', mark = 'mark-{to}' WHERE id = {key}; {self.marking(key)}"
-            )
+            marking = self.marking(key) if self.has_scopes(site) else ""
+            self.write(site, f"UPDATE app.sale SET shop = '{to}', mark = 'mark-{to}' WHERE id = {key}; {marking}")
+
+    def number(self, site: Site, dice: Dice) -> None:
+        scope = self.scope(site, dice)
+        if site.name == "b" and self.done["restore"]:
+            return
+        for number in site.app.run(f"UPDATE app.till SET last = last + 1 WHERE shop = '{scope}' RETURNING last"):
+            if (scope, number) in self.numbers:
+                raise Finding(Fault.NUMBER_TWICE, f"{number} of {scope} at {site.name}")
+            self.numbers.add((scope, number))
+
+    def migrate(self, _: Site, dice: Dice) -> None:
+        if self.follows:
+            self.done["step"] += 1
+            table, step = dice.pick("table", ["sale", "item", "tax"]), self.done["step"]
+            self.sites["a"].app.run(f"SELECT gundb.migrate('ALTER TABLE app.{table} ADD c{step} int DEFAULT {step}')")
+
+    def cut(self, *_: object) -> None:
+        """Waits until all sites follow a cut of the scope that they share. Shop c drops the covered events."""
+        hub, *shops = self.sites.values()
+        hub.app.run(f"SELECT gundb.close_history('app.sale', '{SHORT}')")
+        self.exchange(shops)
+        shops[1].app.run(f"SELECT gundb.set_retention('app.sale', '{SHORT}', 'a')")
+        changes = EVENTS_PER_ROW * (3 * self.last_key + 1)
+        write_for_cut(hub.app, "UPDATE app.till SET last = last + 1 WHERE shop = 'mall'", changes)
+
+        def is_cut() -> bool:
+            self.exchange(shops)
+            return all(last_cut(site.admin, "scope/mall") for site in self.sites.values())
+
+        if not holds_within(is_cut, TIMEOUT):
+            raise Finding(Verdict.STUCK, f"no cut: {hub.admin.ask('SELECT r::text FROM gundb.retention r')}")
 
     def delete(self, site: Site, dice: Dice) -> None:
         for key in self.sale(site, dice, is_judged=False):
@@ -163,9 +259,10 @@ class World:
             self.write(site, f"SELECT gundb.forget_all('{key}', '{{app.sale}}')")
 
     def revert(self, site: Site, dice: Dice) -> None:
-        for key in self.sale(site, dice, is_judged=False):
-            for stream in site.app.ask(f"SELECT 'scope/' || ({SCOPE_OF.format(key)})"):
-                updates = f"""tracked."{stream}" WHERE key = 'sale/{key}' AND type = 'Updated'"""
+        for key in [] if self.done["cut"] else self.sale(site, dice, is_judged=False):
+            for scope in site.app.ask(SCOPE_OF.format(key)):
+                stream, prefix = (f"scope/{scope}", "app.sale/") if self.has_scopes(site) else ("app.sale", "")
+                updates = f"""tracked."{stream}" WHERE key = '{prefix}{key}' AND type = 'Updated'"""
                 self.write(site, f"SELECT gundb.revert('{stream}', ARRAY[id]) FROM {updates} LIMIT 1")
 
     def grant(self, site: Site, dice: Dice) -> None:
@@ -188,13 +285,15 @@ class World:
         site = self.sites[lost.name] = Site(lost.name, lost.server, self.record, self.backup[0])
         site.admin.ask("SELECT gundb.join(%s)", self.backup[1])
         site.admin.ask("SELECT gundb.take_over()")
+        self.settle(site)
 
     def judge(self) -> None:
         hub, *shops = self.sites.values()
 
         def agree() -> bool:
-            carried = [self.take(hub, shop) for shop in shops] + [self.take(shop, hub) for shop in shops]
-            return not any(carried) and not self.differences()
+            copying = "SELECT 1 FROM gundb.table_problems() WHERE message ~ 'in scopes yet'"
+            is_busy = self.exchange(shops) or any(site.admin.ask(copying) for site in self.sites.values())
+            return not is_busy and not self.differences()
 
         if not holds_within(agree, 30):
             raise Finding(Verdict.SILENT_DIFFERENCE, "\n".join(self.differences()))

@@ -7,6 +7,7 @@ mod console;
 mod console_warnings;
 mod files;
 mod following;
+mod gaining;
 mod kept;
 mod postgres;
 mod retention;

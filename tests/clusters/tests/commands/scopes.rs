@@ -20,20 +20,22 @@ const SCHEMA: &str = "
     INSERT INTO sale VALUES ('n', 'north', NULL, 1), ('secret', 'south', 'secret code', 1);
     INSERT INTO line VALUES ('n', 'n'), ('secret line', 'secret');
     RESET ROLE";
-const SCOPES: &str = r#"SELECT gundb.track_schema(strict => true,
+pub(super) const SCOPES: &str = r#"SELECT gundb.track_schema(strict => true,
     options => '{"*": {"scope": "shop"}, "product": {"scope": false}, "sale": {"sum": ["total"]}}')"#;
-const SALES: &str = "SELECT concat('[', string_agg(concat_ws(':', id, shop, total), ' ' ORDER BY id), ']') FROM sale";
-const LINES: &str = "SELECT concat('[', string_agg(concat_ws(':', id, gundb_scope), ' ' ORDER BY id), ']') FROM line";
-const CONFLICTS: &str = "SELECT concat_ws(' ', kind, stream, key) FROM gundb.conflict";
+pub(super) const SALES: &str =
+    "SELECT concat('[', string_agg(concat_ws(':', id, shop, total), ' ' ORDER BY id), ']') FROM sale";
+pub(super) const LINES: &str =
+    "SELECT concat('[', string_agg(concat_ws(':', id, gundb_scope), ' ' ORDER BY id), ']') FROM line";
+pub(super) const CONFLICTS: &str = "SELECT concat_ws(' ', kind, stream, key) FROM gundb.conflict";
 const PROBLEMS: &str = "SELECT message FROM gundb.check_health('tables')";
 
-struct Firm {
-    server: Cluster,
-    hub: Session,
+pub(super) struct Firm {
+    pub(super) server: Cluster,
+    pub(super) hub: Session,
 }
 
 impl Firm {
-    async fn new(tracking: &str) -> Firm {
+    pub(super) async fn new(tracking: &str) -> Firm {
         let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
         let hub = server.database("hub").await;
         hub.run(SCHEMA).await;
@@ -41,16 +43,16 @@ impl Firm {
         Firm { server, hub }
     }
 
-    fn at(&self, name: &str) -> Store {
+    pub(super) fn at(&self, name: &str) -> Store {
         Store { at: url(self.server.home(), "postgres", name) }
     }
 
-    fn invite(&self, name: &str, scopes: &str) -> String {
+    pub(super) fn invite(&self, name: &str, scopes: &str) -> String {
         let address = self.at("hub").at.replace("postgres@", "");
         self.at("hub").says(&["invite", name, "--schema", "--scope", scopes, "--address", &address]).trim().to_owned()
     }
 
-    async fn shop(&self, name: &str, scopes: &str) -> Session {
+    pub(super) async fn shop(&self, name: &str, scopes: &str) -> Session {
         self.hub.run(&format!("CREATE DATABASE {name} TEMPLATE template0")).await;
         has(self.at(name).says(&["join", &self.invite(name, scopes), "--owner", "app", "--follow"]), "3 of 3");
         let shop = self.server.connect(name).await;
@@ -59,12 +61,12 @@ impl Firm {
     }
 }
 
-async fn cut(shop: &Session) {
+pub(super) async fn cut(shop: &Session) {
     shop.run("SELECT gundb.pause_peer('hub')").await;
     until(shop, "SELECT bool_or(state = 'paused') FROM gundb.peer_status").await;
 }
 
-async fn heal(shop: &Session) {
+pub(super) async fn heal(shop: &Session) {
     shop.run("SELECT gundb.resume_peer('hub')").await;
     until(shop, "SELECT gundb.sync_now('hub')").await;
 }

@@ -1,0 +1,34 @@
+//! The own streams of tables that have gained scopes.
+
+use crate::catalog::argument::clock_arg;
+use crate::catalog::tracked_definitions::read;
+use crate::catalog::{own_table, table_label, views_of};
+use crate::error::Result;
+use crate::pg::spi::arg;
+use gundb_core::Clock;
+
+pub fn keeps_old_streams() -> Result<bool> {
+    Ok(own_table("old_stream")?.is_some())
+}
+
+/// Returns the events that need no copy; None until this site has switched the stream's table.
+pub fn copied_events(stream: &str) -> Result<Option<Clock>> {
+    if !keeps_old_streams()? {
+        return Ok(None);
+    }
+    let statement = "SELECT copied FROM gundb.old_stream WHERE stream = $1";
+    read(statement, &[arg::text(stream)], |row| row.clock(1).transpose())?.pop().transpose()
+}
+
+pub fn set_copied_events(stream: &str, copied: &Clock) -> Result<()> {
+    let statement =
+        "INSERT INTO gundb.old_stream VALUES ($1, $2) ON CONFLICT (stream) DO UPDATE SET copied = $2 RETURNING 1";
+    read(statement, &[arg::text(stream), clock_arg(copied)?], |_| Some(())).map(drop)
+}
+
+/// Names the views and consumers of a stream.
+pub fn readers_of(stream: &str) -> Result<Vec<String>> {
+    let statement = "SELECT 'consumer ' || name FROM gundb.consumer_state WHERE stream = $1 ORDER BY 1";
+    let views = views_of(stream)?.into_iter().map(|view| Ok(format!("view {}", table_label(view.relation)?)));
+    views.chain(read(statement, &[arg::text(stream)], |row| row.text(1))?.into_iter().map(Ok)).collect()
+}

@@ -1,0 +1,81 @@
+//! The sites, links and readers that still use the old streams of a group.
+
+use crate::catalog::{self, LinkFilters, quote_literal};
+use crate::error::Result;
+use crate::replication::keyring;
+use crate::tracking::links;
+use crate::tracking::schema::drift::list;
+use crate::tracking::scopes::gain::{late, switch};
+use crate::tracking::scopes::streams::is_hub;
+use crate::tracking::table::Tracked;
+use gundb_core::health::{Code, Problem};
+use gundb_core::sync::filter::Filter;
+use std::collections::BTreeSet;
+use std::rc::Rc;
+
+/// Returns the problems of these tables, which are those of a group.
+pub fn problems(group: &str, tables: &[Rc<Tracked>]) -> Result<Vec<Problem>> {
+    let warning = |message| Problem::warning(Code::OldStreamHeld, message);
+    let (mut due, mut readers, mut held, mut gained) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    for tracked in tables {
+        due.extend(switch::is_due(tracked)?.then(|| tracked.stream.clone()));
+        if tracked.declarations.gained().is_some() {
+            readers.extend(catalog::readers_of(&tracked.stream)?);
+            held.extend((!late::held(tracked)?.is_empty()).then(|| tracked.stream.clone()));
+            gained.push(&**tracked);
+        }
+    }
+    let (mut found, links) = (Vec::new(), if gained.is_empty() { Vec::new() } else { links::all()? });
+    found.extend((!due.is_empty()).then(|| {
+        warning(format!("Not all changes of {} are in scopes yet.", list(&due)))
+            .advise("The worker waits for open transactions, and for parents that another site has yet to send.")
+    }));
+    found.extend((!readers.is_empty()).then(|| {
+        warning(format!("These miss changes, since their tables have gained scopes: {}.", list(&readers)))
+            .advise(format!("Read \"{group}/VALUE\" instead."))
+    }));
+    let brings_all = |link: &LinkFilters| link.inward.iter().all(|filter| filter.matches_group(group));
+    if is_hub(&tables[0])? {
+        found.extend(outdated_sites(tables)?);
+        found.extend(links.iter().filter_map(|link| open_link(link, group, &gained)));
+    } else if !held.is_empty() && !links.is_empty() && !links.iter().any(brings_all) {
+        let drop = format!("SELECT gundb.drop_stream(name) FROM unnest({}) name;", array(held.iter()));
+        let problem = warning(format!("This site still has the past of all scopes in {}.", list(&held)));
+        found.push(problem.command("To remove that, run", drop));
+    }
+    Ok(found)
+}
+
+/// Returns the problem of sites that track these tables with a version that knows no scopes.
+fn outdated_sites(tables: &[Rc<Tracked>]) -> Result<Option<Problem>> {
+    let layouts = tables.iter().flat_map(|tracked| tracked.declarations.shared_layouts().current());
+    let sites = BTreeSet::from_iter(layouts.filter(|(_, layout)| layout.unique.is_none()).map(|(site, _)| site));
+    let retired = if sites.is_empty() { return Ok(None) } else { keyring::read(gundb_trust::Keyring::retired)? };
+    let present = sites.iter().filter(|site| !retired.contains(site));
+    let names = present.map(catalog::name_of_site).collect::<Result<Vec<_>>>()?;
+    let message = format!("These sites see no changes of tables with scopes: {}.", list(&names));
+    Ok((!names.is_empty()).then(|| Problem::critical(Code::ScopesBypassed, message).advise("Update gundb there.")))
+}
+
+/// Returns the problem of a peer that has switched, and may still write any scope through old streams.
+fn open_link(link: &LinkFilters, group: &str, tables: &[&Tracked]) -> Option<Problem> {
+    let (site, taken, peer) = (link.site?, link.inward.first()?, &link.peer);
+    let switched = tables.iter().filter(|tracked| tracked.declarations.switched.contains(&site));
+    let narrowed = taken.within_scopes(&Vec::from_iter(switched.map(|it| (it.stream.clone(), group.to_owned()))));
+    let patterns = |filter: &Filter| array(filter.patterns());
+    let (taken, sent) = (patterns(&narrowed.ok().filter(|it| it != taken)?), patterns(link.outward.first()?));
+    let accept = if link.accepts_any { "any" } else { "own" };
+    let statement = match &link.role {
+        Some(role) => format!("SELECT gundb.grant_peer({}, {taken}, {sent}, '{accept}');", quote_literal(role)),
+        None => format!("SELECT gundb.alter_peer({}, pull => {taken});", quote_literal(peer)),
+    };
+    let message = format!("Peer {peer} has switched to scopes, but may still write all of them through old streams.");
+    Some(
+        Problem::warning(Code::OldStreamHeld, message)
+            .command("Once all sites on that link have switched, run", statement),
+    )
+}
+
+fn array(texts: impl Iterator<Item = impl AsRef<str>>) -> String {
+    format!("ARRAY[{}]::text[]", Vec::from_iter(texts.map(|text| quote_literal(text.as_ref()))).join(", "))
+}

@@ -1,0 +1,307 @@
+//! Copies the *late* events of an old stream into scopes: those that the first rows do not stand for.
+//!
+//! Must hold: a copy has the id of its original, so it counts once, however many sites make it. All sites choose the
+//! same scope: that in which the row began, wherever it has moved since. Other sites copy what they can, so that their
+//! own writes stay visible; the hub copies or lists everything.
+//!
+//! Unsafe: memory contexts.
+
+use crate::catalog::{self, RowEvent, Values};
+use crate::error::{Result, internal};
+use crate::pg::jsonb;
+use crate::pg::scan::{EventScan, Visibility};
+use crate::tracking::conversion::unless_refused;
+use crate::tracking::declarations::own_sites;
+use crate::tracking::events::Appender;
+use crate::tracking::forget::key_of;
+use crate::tracking::histories::{Histories, History, with_histories};
+use crate::tracking::scopes::children::Family;
+use crate::tracking::scopes::gain::first_rows::{self, SINCE, if_valid, is_held};
+use crate::tracking::scopes::streams;
+use crate::tracking::table::{Part, Tracked};
+use crate::tracking::told::text_for;
+use crate::view::build::clock_of;
+use crate::view::contexts;
+use crate::view::online_build::with_stream;
+use gundb_core::fold::revert_id;
+use gundb_core::json::Object;
+use gundb_core::tracked::{AUTHOR, Action, BECAME, Change, LATE, SEEN, WAS, Write};
+use gundb_core::view::ignored::Ignored;
+use gundb_core::{Clock, Dot, Hlc, Json, StreamId};
+use pgrx::PgMemoryContexts;
+use std::collections::{BTreeMap, BTreeSet};
+use uuid::Uuid;
+
+/// Keys that have got copies, by the streams of their scopes.
+pub type Copied = BTreeMap<String, BTreeSet<String>>;
+
+type Members = Vec<(String, Json)>;
+
+/// Returns the clock of a table's own stream.
+pub fn held(tracked: &Tracked) -> Result<Clock> {
+    with_stream(tracked.stream_table()?, |_, stream| clock_of(stream, Visibility::Latest))
+}
+
+/// Returns the last event that is done, for each lane of the old stream that has later ones.
+pub fn open_lanes(tracked: &Tracked) -> Result<Vec<Dot>> {
+    let Some(copied) = catalog::copied_events(&tracked.stream)? else { return Ok(Vec::new()) };
+    let last = |head: Dot| Dot { seq: copied.get(head.site, head.stream, head.lane), ..head };
+    Ok(held(tracked)?.difference(&copied).iter().map(last).collect())
+}
+
+/// Copies the late events that are new, as the table's owner. Those of a parent must be copied first.
+pub fn copy(tracked: &Tracked) -> Result<Copied> {
+    let (until, lanes) = (held(tracked)?, open_lanes(tracked)?);
+    let Some(gained) = tracked.declarations.gained().filter(|_| !lanes.is_empty()) else { return Ok(Copied::new()) };
+    let done = catalog::copied_events(&tracked.stream)?.unwrap_or_default();
+    with_histories(&tracked.with_part(Part::Own), Visibility::Latest, |old| {
+        let mut keys = BTreeSet::new();
+        for Dot { site, lane, seq: after, .. } in lanes {
+            old.walk(EventScan::Lane { index: old.stream.primary_key, site, lane, after }, |event| {
+                keys.extend(event.key.map(str::to_owned));
+                Ok(())
+            })?;
+        }
+        let (family, is_hub) = (Family::of(tracked)?, streams::is_hub(tracked)?);
+        let (scopes, copied) = (Scopes(tracked.parts()?.into_iter().map(|part| part.part).collect()), Copied::new());
+        let mut copier = Copier { tracked, old, covered: &gained.covered, done: &done, family, is_hub, scopes, copied };
+        let (mut is_done, mut memory) = (true, PgMemoryContexts::new("gundb late events"));
+        for key in keys {
+            // SAFETY: nothing that is allocated for a key is used after it.
+            unsafe {
+                is_done &= memory.switch_to(|_| copier.copy_key(&key))?;
+                memory.reset();
+            }
+        }
+        if is_done {
+            catalog::set_copied_events(&tracked.stream, &done.join(&until))?;
+        }
+        Ok(copier.copied)
+    })
+}
+
+/// The scopes of a group, the last used first.
+struct Scopes(Vec<Part>);
+
+impl Scopes {
+    fn with_id(&mut self, tracked: &Tracked, id: Uuid) -> Result<Option<Tracked>> {
+        for at in 0..self.0.len() {
+            let part = tracked.with_part(self.0[at].clone());
+            if with_histories(&part, Visibility::Latest, |scope| scope.has_id(id))? {
+                self.0[..=at].rotate_right(1);
+                return Ok(Some(part));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the part in which the row of an insert in the old stream has begun.
+    fn of_insert(&mut self, tracked: &Tracked, key: &str, insert: &Change) -> Result<Option<Tracked>> {
+        let dot = insert.mark.dot(StreamId::of_name(&tracked.stream));
+        if tracked.declarations.gained().is_none_or(|gained| !gained.covered.covers(&dot)) {
+            return self.with_id(tracked, insert.id);
+        }
+        let id = first_rows::id_of(tracked, key);
+        let Some(part) = self.with_id(tracked, id)? else { return Ok(None) };
+        let (_, meta) = with_histories(&part, Visibility::Latest, |scope| content(scope, id))?;
+        let since = meta.iter().find(|(name, _)| name == SINCE).and_then(|(_, it)| text_for(it)?.parse::<Hlc>().ok());
+        Ok((since <= Some(insert.mark.hlc)).then_some(part))
+    }
+}
+
+/// The fate of a late event.
+enum Target {
+    Part(Tracked),
+    /// The event needs no copy, or is looked at again when its insert arrives.
+    Nowhere,
+    /// Its parent may still be on its way.
+    Unknown,
+    Ignored(&'static str),
+}
+
+struct Copier<'a> {
+    tracked: &'a Tracked,
+    old: &'a Histories<'a>,
+    covered: &'a Clock,
+    done: &'a Clock,
+    family: Option<Family<'a>>,
+    is_hub: bool,
+    scopes: Scopes,
+    copied: Copied,
+}
+
+impl Copier<'_> {
+    fn is_in(&self, clock: &Clock, change: &Change) -> bool {
+        clock.covers(&change.mark.dot(self.old.stream.id))
+    }
+
+    /// Returns false if the key must be tried again.
+    fn copy_key(&mut self, key: &str) -> Result<bool> {
+        let history = self.old.of(key)?;
+        // Clashes are settled anew, since their events name rows of any scope.
+        for change in history.changes().iter().filter(|change| change.clash.is_none()) {
+            let insert = inserts(&history).rfind(|insert| change.has_seen(insert, &self.old.contexts));
+            if insert.into_iter().chain([change]).all(|one| self.is_in(self.done, one)) {
+                continue;
+            }
+            match self.target(key, &history, change, insert)? {
+                Target::Part(part) => self.append(&part, key, &history, change)?,
+                Target::Ignored(what) => self.list(change, what)?,
+                Target::Unknown => return Ok(!self.is_hub),
+                Target::Nowhere => {}
+            }
+        }
+        Ok(true)
+    }
+
+    fn target(&mut self, key: &str, history: &History, change: &Change, insert: Option<&Change>) -> Result<Target> {
+        let tracked = self.tracked;
+        Ok(match (&change.action, insert) {
+            (Action::Insert(_), _) if self.is_in(self.covered, change) => Target::Nowhere,
+            (Action::Insert(write), _) => unless_refused(|| if_valid(self.target_of_insert(key, change, write)))?
+                .flatten()
+                .unwrap_or(Target::Ignored("a late insert, since its key or scope is invalid")),
+            (Action::Revert, _) => match history.changes().iter().find(|other| revert_id(&other.id) == change.id) {
+                Some(of) if self.is_in(self.covered, of) => Target::Ignored("a late revert of an earlier event"),
+                Some(of) => self.scopes.with_id(tracked, of.id)?.map_or(Target::Nowhere, Target::Part),
+                None => Target::Nowhere,
+            },
+            (Action::Invalid(_) | Action::Yield(_), _) => Target::Ignored("a late event that is no change of a row"),
+            (_, None) if has_seen_more(change, tracked)? => Target::Nowhere,
+            (_, None) => Target::Ignored("a late event, since its author had no row with that key"),
+            (action, Some(insert)) => match self.scopes.of_insert(tracked, key, insert)? {
+                Some(part) => Target::Part(part),
+                None if *action == Action::Delete && !self.is_alive(key)? => Target::Nowhere,
+                None => Target::Ignored("a late change, since its row was deleted or its history is closed"),
+            },
+        })
+    }
+
+    fn is_alive(&self, key: &str) -> Result<bool> {
+        let key = self.tracked.with_prefix(key.to_owned());
+        self.tracked.parts()?.iter().try_fold(false, |is_alive, part| {
+            Ok(is_alive || with_histories(part, Visibility::Latest, |scope| Ok(scope.of(&key)?.row().is_some()))?)
+        })
+    }
+
+    fn target_of_insert(&mut self, key: &str, change: &Change, Write { values, .. }: &Write) -> Result<Target> {
+        let tracked = self.tracked;
+        let by_table = || first_rows::part_of(tracked, self.family.as_ref(), key, values);
+        let Some(family @ Family { parent, .. }) = &self.family else { return by_table().map(Target::Part) };
+        let mut referred = Values::new();
+        for (by, to) in family.referring().zip(family.referred()) {
+            let Some(text) = first_rows::text_of(tracked, by, key, values)? else {
+                return by_table().map(Target::Part);
+            };
+            referred.insert(to.place, text);
+        }
+        if parent.key.iter().all(|number| referred.contains_key(&parent.columns[*number].place)) {
+            let own = parent.with_part(Part::Own);
+            let key = key_of(&own, &referred)?;
+            let found = with_histories(&own, Visibility::Latest, |old| {
+                let mut parts = Vec::new();
+                for insert in inserts(&old.of(&key)?) {
+                    parts.extend(self.scopes.of_insert(parent, &key, insert)?.map(|it| (insert.mark.site, it.part)));
+                }
+                Ok(parts.into_iter().max_by_key(|(site, _)| *site == change.mark.site))
+            })?;
+            if let Some((_, part)) = found {
+                return Ok(Target::Part(tracked.with_part(part)));
+            }
+        }
+        let part = by_table()?;
+        let is_orphan = part.scope().is_none_or(|(_, text)| text.is_none());
+        let waits = is_orphan && (!self.is_hub || !open_lanes(parent)?.is_empty() || has_seen_more(change, parent)?);
+        Ok(if waits { Target::Unknown } else { Target::Part(part) })
+    }
+
+    fn list(&self, change: &Change, what: &str) -> Result<()> {
+        let message =
+            format!("table {} has gained scopes, and ignores {what}", catalog::quoted_table(self.tracked.table)?);
+        let found = self.is_hub.then(|| Ignored { message, ids: [change.id].into(), is_new: true });
+        catalog::note_ignored(self.tracked.table, found.as_slice(), |_| Ok(false))
+    }
+
+    fn append(&mut self, part: &Tracked, old_key: &str, history: &History, change: &Change) -> Result<()> {
+        if !self.copied.contains_key(part.stream_name()) {
+            let is_wanted = self.is_hub || is_held(part)? || own_sites()?.contains(&change.mark.site);
+            if !is_wanted || !streams::may_write(part)? {
+                return Ok(());
+            }
+            streams::before_write(part)?;
+            self.scopes.0.retain(|other| *other != part.part);
+            self.scopes.0.insert(0, part.part.clone());
+            self.copied.insert(part.stream_name().to_owned(), BTreeSet::new());
+        }
+        if let (Action::Update(write), Some((column, text))) = (&change.action, part.scope())
+            && write.values.iter().any(|(name, json)| *name == column.property && text_for(json).as_deref() != text)
+        {
+            self.list(change, "a late change of a row's scope")?;
+        }
+        let key = part.with_prefix(old_key.to_owned());
+        with_histories(part, Visibility::Latest, |scope| {
+            // A restored site cannot tell whether the closed history has had the event.
+            let is_closed = !self.is_hub && scope.cut.as_ref().is_some_and(|cut| change.mark.hlc < cut.before);
+            if is_closed || scope.has_id(change.id)? {
+                return Ok(());
+            }
+            let (data, mut meta) = content(self.old, change.id)?;
+            meta.retain(|(name, _)| ![SEEN, LATE, AUTHOR].contains(&name.as_str()));
+            for (_, other) in meta.iter_mut().filter(|(name, _)| [WAS, BECAME].contains(&name.as_str())) {
+                *other = Json::String(part.with_prefix(text_for(other).unwrap_or_default().into_owned()));
+            }
+            let unseen = self.first_unseen(scope, old_key, history, change)?;
+            meta.extend(unseen.map(|stamp| (LATE.to_owned(), Json::String(stamp.to_string()))));
+            meta.push((AUTHOR.to_owned(), Json::String(change.mark.site.to_string())));
+            if change.action == Action::Revert {
+                catalog::note_reverts(part.stream_name())?;
+            }
+            self.copied.entry(part.stream_name().to_owned()).or_default().insert(key.clone());
+            let kind = change.action.kind().ok_or_else(|| internal("an invalid event is being copied"))?;
+            let [data, meta] = [data, meta].map(|members| Json::Object(Object::of(members)).to_string());
+            let mut appender = Appender::open(part)?;
+            appender.push(RowEvent { kind, key, data, id: Some(change.id), meta: Some(meta) })?;
+            appender.flush()
+        })
+    }
+
+    /// Returns the stamp of a key's first event in a scope that the author of a late event did not know. The first row
+    /// counts as known if the author had its values in all columns that the event overwrites.
+    fn first_unseen(&self, scope: &Histories, key: &str, old: &History, change: &Change) -> Result<Option<Hlc>> {
+        let seen = || old.changes().iter().filter(|other| change.has_seen(other, &self.old.contexts));
+        let is_overwritten =
+            |column: &str| change.write().is_none_or(|write| write.values.iter().any(|(name, _)| name == column));
+        let values = |of: &Histories, changes| {
+            let history = of.ordered(None, changes);
+            let cells = history.row()?.cells.into_iter().filter(|(column, _)| is_overwritten(column));
+            Some(Vec::from_iter(cells.map(|(column, cell)| (column.to_owned(), cell.value().into_owned()))))
+        };
+        let known = values(self.old, seen().filter(|other| self.is_in(self.covered, other)).cloned().collect());
+        let is_known = |other: &&Change| match other.id == first_rows::id_of(self.tracked, key) {
+            true => values(scope, vec![(*other).clone()]) == known,
+            false => seen().any(|one| one.id == other.id),
+        };
+        let history = scope.of(&self.tracked.with_prefix(key.to_owned()))?;
+        Ok(history.changes().iter().find(|other| !is_known(other)).map(|other| other.mark.hlc))
+    }
+}
+
+fn inserts<'a>(history: &'a History) -> impl DoubleEndedIterator<Item = &'a Change> {
+    history.changes().iter().filter(|change| matches!(change.action, Action::Insert(_)))
+}
+
+/// Returns true if the author of an event had events of a table's old stream that this site lacks.
+fn has_seen_more(change: &Change, of: &Tracked) -> Result<bool> {
+    let seen = contexts::seen(&change.mark.epoch_id(), StreamId::of_name(&of.stream))?.unwrap_or_default();
+    Ok(!seen.difference(&held(of)?).is_empty())
+}
+
+/// Returns the data and the meta of an event.
+fn content(of: &Histories, id: Uuid) -> Result<(Members, Members)> {
+    let mut found = Default::default();
+    of.walk(EventScan::Id { index: of.stream.by_id, id }, |event| {
+        found = [event.data, event.meta].map(|bytes| jsonb::members(bytes).unwrap_or_default()).into();
+        Ok(())
+    })?;
+    Ok(found)
+}

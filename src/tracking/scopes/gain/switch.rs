@@ -1,0 +1,183 @@
+//! The hub gives a tracked table scopes, and each site *switches* its rows from the old stream to them.
+//!
+//! Unsafe: relations, rows.
+
+use crate::catalog;
+use crate::error::{Error, Result, internal, state};
+use crate::log::run;
+use crate::pg::advisory;
+use crate::pg::scan::Visibility;
+use crate::pg::spi::{self, as_table_owner};
+use crate::state::drop_permission;
+use crate::tracking::content::Content;
+use crate::tracking::declarations::{Declarations, Gained, Scoping};
+use crate::tracking::forget::tracked_by;
+use crate::tracking::histories::with_histories;
+use crate::tracking::options::series;
+use crate::tracking::partitions::hidden;
+use crate::tracking::rows::with_relation;
+use crate::tracking::scopes::children::Family;
+use crate::tracking::scopes::choice::Choice;
+use crate::tracking::scopes::gain::first_rows::{self, if_valid, is_held};
+use crate::tracking::scopes::gain::late;
+use crate::tracking::scopes::{declare, streams};
+use crate::tracking::table::{self, Part, Tracked};
+use crate::tracking::unfinished::{are_written, refuse_unfinished};
+use crate::tracking::{capture, first, merge, refusal};
+use crate::view::lock;
+use gundb_core::StreamId;
+use pgrx::pg_sys::{self, Oid};
+use std::rc::Rc;
+
+/// Returns the reason why a table cannot gain scopes now.
+pub fn obstacle(tracked: &Tracked) -> Result<Option<String>> {
+    let readers = catalog::readers_of(&tracked.stream)?;
+    Ok(Some(if !readers.is_empty() {
+        format!("with scopes, its stream gets no more events. First drop {}", readers.join(", "))
+    } else if !spi::with_latest_snapshot(|| catalog::late_row_keys(tracked.id()))?.is_empty() {
+        "it cannot gain scopes while gundb.pending lists rows of it".to_owned()
+    } else if first::stale(tracked).next().is_some() || !first::undecided(tracked).is_empty() || awaits_cut(tracked)? {
+        "it cannot gain scopes until its rows are settled; see gundb.health".to_owned()
+    } else {
+        return Ok(None);
+    }))
+}
+
+fn awaits_cut(part: &Tracked) -> Result<bool> {
+    Ok(spi::with_latest_snapshot(|| catalog::awaited_cut(StreamId::of_name(part.stream_name())))?.is_some())
+}
+
+/// Keeps writers and deliveries out of tables, and readers too out of children, which get a column.
+pub fn lock(tables: &[(Rc<Tracked>, bool)]) -> Result<()> {
+    let mut locks = Vec::new();
+    for (tracked, is_child) in tables {
+        refusal::refuse_stranger(tracked.table)?;
+        refuse_unfinished(tracked.table)?;
+        let mode = if *is_child { pg_sys::AccessExclusiveLock } else { pg_sys::ExclusiveLock };
+        locks.extend(lock::tree(tracked.table, mode)?.into_iter().chain([lock::appenders(tracked.stream_table()?)]));
+    }
+    capture::write_all()?;
+    lock::briefly(&locks, || Ok(()))
+}
+
+/// Gives scopes to a table that has been [locked](lock), at the hub.
+pub fn declare(table: Oid, choice: &Choice) -> Result<()> {
+    let before = table::find(table)?.ok_or_else(|| internal("a tracked table is not tracked"))?;
+    let refuse = |why: &str| {
+        let message = format!("cannot give scopes to table {}", catalog::quoted_table(table)?);
+        Err(Error::new(state::WRONG_STATE, message).because(why).into())
+    };
+    let Some(origin) = before.declarations.origin else { return refuse("it has not joined the other sites yet") };
+    obstacle(&before)?.map_or(Ok(()), |why| refuse(&why))?;
+    let property = |name: &str| before.all_columns().find(|it| it.name == name).map_or(name, |it| &it.declared).into();
+    let Some(scoping) = declare::scoping(table, origin, choice, property)? else { return Ok(()) };
+    let gained = Gained { covered: late::held(&before)?, at: run::next_stamp()? };
+    let scoping = Scoping { gained: Some(gained.clone()), ..scoping };
+    declare::declare(table, &before.stream, &scoping)?;
+    let tracked = divide(&before, &scoping)?;
+    if let Some(family) = Family::of(&tracked)? {
+        if !hidden::ranges(&family.parent)?.is_empty() {
+            return refuse("its parent has hidden rows, whose partitions must be attached first");
+        }
+        if family.referring().any(|by| tracked.excluded.iter().any(|other| other.place == by.place)) {
+            return refuse("a column that leads to its parent is excluded");
+        }
+    }
+    as_table_owner(table, || spi::with_latest_snapshot(|| first_rows::append(&tracked, &gained, false)))
+}
+
+/// Returns a table whose changes go to its scopes from now on.
+fn divide(before: &Tracked, scoping: &Scoping) -> Result<Rc<Tracked>> {
+    let (table, arguments) = (before.table, &before.arguments);
+    if scoping.parent.is_some() {
+        // Filling the new column changes no row.
+        as_table_owner(table, || drop_permission::allowed(|| catalog::drop_track_triggers(table, None)))?;
+    }
+    declare::add_column(table, Some(scoping))?;
+    note_switch(&before.stream, scoping)?;
+    table::invalidate(table);
+    // SAFETY: the relation is open.
+    let tracked = with_relation(table, |relation| unsafe { table::describe(relation, arguments.clone(), None) })?;
+    declare::refuse_unfit(&tracked)?;
+    declare::prepare(&tracked)?;
+    as_table_owner(table, || catalog::create_track_triggers(table, tracked.stream_table()?, arguments))?;
+    series::ensure_trigger(&tracked)?;
+    are_written()?;
+    first::publish(&tracked, gundb_core::SiteId(scoping.origin), first::Proposals::new())?;
+    catalog::delete_late_rows(Some(table))?;
+    catalog::clear_contested(Some(table))?;
+    catalog::skip_search(table)?;
+    first::reread(&tracked)
+}
+
+fn note_switch(stream: &str, scoping: &Scoping) -> Result<()> {
+    let Some(gained) = &scoping.gained else { return Ok(()) };
+    if !catalog::keeps_old_streams()? {
+        let message = "scopes need version 0.5.0 of the extension; run ALTER EXTENSION gundb UPDATE";
+        return Err(Error::new(state::WRONG_STATE, message).into());
+    }
+    catalog::set_copied_events(stream, &gained.covered)
+}
+
+/// Runs before a table joins its history. One that has never followed the old stream has no need to switch.
+pub fn before_join(stream: &str, is_back: bool) -> Result<()> {
+    let declarations = Declarations::read(stream)?;
+    let Some(scoping) = declarations.declared_scoping() else { return Ok(()) };
+    let parent = scoping.parent.as_deref().map(tracked_by).transpose()?.flatten();
+    parent.filter(|parent| parent.declarations.gaining.is_some()).map(|parent| catch_up(&parent)).transpose()?;
+    if is_back || declarations.origin.is_none() { note_switch(stream, scoping) } else { Ok(()) }
+}
+
+/// Returns true if a table has yet to switch, or has late events to copy.
+pub fn is_due(tracked: &Tracked) -> Result<bool> {
+    let has_gained = tracked.declarations.gained().is_some() && !tracked.is_blank();
+    Ok(tracked.declarations.gaining.is_some() || has_gained && !late::open_lanes(tracked)?.is_empty())
+}
+
+/// Switches the tables of a table's group, and copies their late events. Returns false if some of that must wait.
+pub fn catch_up(one: &Tracked) -> Result<bool> {
+    let mut due = Vec::new();
+    for name in catalog::scoped_with("group", one.declarations.declared_scoping().map_or("", |it| &it.group))? {
+        let Some(tracked) = tracked_by(&name)? else { continue };
+        due.extend(is_due(&tracked)?.then_some(tracked));
+    }
+    let switching = |it: &Rc<Tracked>| Some((Rc::clone(it), it.declarations.gaining.as_ref()?.parent.is_some()));
+    lock(&Vec::from_iter(due.iter().filter_map(switching)))?;
+    let parent = |tracked: &Tracked| tracked.declarations.declared_scoping()?.parent.clone();
+    while let Some(at) = due.iter().position(|it| due.iter().all(|other| Some(&other.stream) != parent(it).as_ref())) {
+        let tracked = first::reread(&due.remove(at))?;
+        catalog::lock(tracked.table, pg_sys::RowExclusiveLock)?;
+        advisory::lock_rows(tracked.table, pg_sys::ExclusiveLock)?;
+        match &tracked.declarations.gaining {
+            Some(scoping) => switch(&*divide(&tracked, scoping)?)?,
+            None => copy(&tracked)?.into_iter().try_for_each(|(stream, keys)| merge::refresh(&stream, keys, None))?,
+        }
+    }
+    is_due(&*first::reread(one)?).map(|is_due| !is_due)
+}
+
+fn copy(tracked: &Tracked) -> Result<late::Copied> {
+    as_table_owner(tracked.table, || spi::with_latest_snapshot(|| late::copy(tracked)))
+}
+
+/// Makes a table's rows those of the scopes that this site holds.
+fn switch(tracked: &Tracked) -> Result<()> {
+    for part in tracked.parts()? {
+        with_histories(&part, Visibility::Latest, |scope| scope.refuse_incomplete())?;
+    }
+    // A hub that was restored may be the only site with the rows of a scope.
+    if let Some(gained) = tracked.declarations.gained()
+        && streams::is_hub(tracked)?
+    {
+        as_table_owner(tracked.table, || spi::with_latest_snapshot(|| first_rows::append(tracked, gained, true)))?;
+    }
+    copy(tracked)?;
+    let mut content = Content::of(tracked);
+    merge::remove_where(&tracked.with_part(Part::Own), |row| {
+        // SAFETY: a row of the table.
+        let (part, key) = unsafe { (tracked.part_of(row), content.key(row)?) };
+        let Some(part) = if_valid(part)? else { return Ok(true) };
+        Ok(!is_held(&part)? || with_histories(&part, Visibility::Latest, |scope| Ok(scope.of(&key)?.row().is_none()))?)
+    })?;
+    merge::rewrite_all(tracked, None)
+}

@@ -1,0 +1,118 @@
+//! Shared tables gain scopes while their sites go on writing.
+
+use super::Store;
+use super::scopes::{CONFLICTS, Firm, LINES, SALES, SCOPES, cut, heal};
+use super::world::has;
+use crate::scripted::until;
+use crate::trust::{dump, until_says};
+use gundb_clusters::Session;
+
+const SHARE: &str = r#"SELECT gundb.track_schema(options => '{"sale": {"sum": ["total"]}}')"#;
+const HEALTH: &str = "SELECT message FROM gundb.health";
+
+async fn conflicts(site: &Session) -> String {
+    site.value(&format!("SELECT concat(string_agg(c, ', ' ORDER BY c)) FROM ({CONFLICTS}) c (c)")).await
+}
+
+/// Runs the statement that the check `tables` proposes.
+async fn follow_advice(site: &Session, problem: &str) {
+    until_says(site, HEALTH, problem).await;
+    site.run(&site.value("SELECT substring(what_to_do, 'SELECT [^;]*') FROM gundb.check_health('tables')").await).await;
+    until_says(site, HEALTH, "No tracked table has a problem").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn shop_that_sells_cut_off_loses_no_write() {
+    let firm = Firm::new(SHARE).await;
+    let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
+    cut(&north).await;
+    north.run("INSERT INTO sale VALUES ('late', 'north', NULL, 5); INSERT INTO line VALUES ('late', 'late')").await;
+    north.run("UPDATE sale SET total = total + 10; INSERT INTO line VALUES ('more', 'secret')").await;
+    for code in ["first", "second"] {
+        north.run(&format!("UPDATE sale SET code = '{code}' WHERE id = 'n'")).await;
+    }
+    hub.run("UPDATE sale SET total = total + 100").await;
+    hub.run(&format!("SET LOCAL ROLE app; {SCOPES}")).await;
+    hub.run("UPDATE sale SET total = total + 1000").await;
+    heal(&north).await;
+    until_says(hub, SALES, "[late:north:15 n:north:1111 secret:south:1111]").await;
+    until_says(hub, LINES, "[late:north more:south n:north secret line:south]").await;
+    until_says(&north, SALES, "[late:north:15 n:north:1111]").await;
+    assert_eq!(north.value(LINES).await, "[late:north n:north]");
+
+    follow_advice(&north, "still has the past of all scopes in line, sale").await;
+    follow_advice(hub, "Peer north has switched to scopes").await;
+    north.run("UPDATE sale SET total = 0 WHERE code = 'second'").await;
+    let second = firm.shop("second", "north").await;
+    for (name, site) in [("north", &north), ("second", &second)] {
+        until_says(site, SALES, "[late:north:15 n:north:0]").await;
+        until(site, "SELECT gundb.sync_now('hub')").await;
+        let stored = dump(&firm.server, name);
+        assert!(!["secret line", "secret code", "sale/secret"].iter().any(|it| stored.contains(it)), "{name}");
+    }
+    for site in [hub, &north, &second] {
+        assert_eq!(site.number("SELECT sum(differing) FROM gundb.self_check()").await, 0);
+        assert_eq!(conflicts(site).await, "");
+        let problems = "SELECT concat('[', string_agg(message, ' '), ']') FROM gundb.health
+                         WHERE status <> 'OK' AND \"check\" NOT IN ('durability', 'disk')";
+        until_says(site, problems, "[]").await;
+        until(site, "SELECT sum(to_send + to_receive) = 0 FROM gundb.peer_status").await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn late_writes_that_win_or_lose_are_listed() {
+    let firm = Firm::new(SHARE).await;
+    let hub = &firm.hub;
+    hub.run("INSERT INTO sale SELECT unnest('{before, after, moved, reused, moving, deleted}'::text[]), 'north'").await;
+    hub.run("UPDATE sale SET total = 2 WHERE id = 'n'").await;
+    let north = firm.shop("north", "north").await;
+    cut(&north).await;
+    north.run("SELECT gundb.revert(e) FROM tracked.sale e WHERE type = 'Updated'").await;
+    north.run("UPDATE sale SET code = id WHERE id IN ('before', 'after', 'moved', 'reused')").await;
+    north.run("UPDATE sale SET shop = 'south' WHERE id = 'moving'; DELETE FROM sale WHERE id = 'deleted'").await;
+    north.run("INSERT INTO line VALUES ('behind', 'moved'); INSERT INTO sale VALUES ('invalid', 'a/b')").await;
+    hub.run("UPDATE sale SET code = 'one' WHERE id = 'before'; DELETE FROM sale WHERE id = 'reused'").await;
+    hub.run("INSERT INTO sale VALUES ('reused', 'north')").await;
+    hub.run(SCOPES).await;
+    hub.run("UPDATE sale SET code = 'two' WHERE id = 'after'").await;
+    hub.run("UPDATE sale SET shop = 'south' WHERE id IN ('moved', 'deleted')").await;
+    heal(&north).await;
+    until_says(&north, SALES, "[after:north:0 before:north:0 moving:north:0 n:north:2 reused:north:0]").await;
+    for what in ["late revert", "change of a row's scope", "its row was deleted", "scope is invalid"] {
+        until_says(hub, "SELECT message FROM gundb.ignored_event", what).await;
+    }
+    until_says(hub, LINES, "behind:north").await;
+    for site in [hub, &north] {
+        assert_eq!(
+            site.value("SELECT string_agg(code, ' ' ORDER BY id) FROM sale WHERE shop = 'north'").await,
+            "after before"
+        );
+        let listed = "deleted scope/north deleted, deleted scope/north moved, lww scope/north after, \
+                      lww scope/north before, orphan line behind";
+        assert_eq!(conflicts(site).await, listed);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn device_that_never_switches_goes_on_writing_and_can_read_its_scope() {
+    let firm = Firm::new(SHARE).await;
+    let directory = tempfile::TempDir::new().unwrap();
+    let till = Store { at: directory.path().join("till").display().to_string() };
+    till.says(&["join", &firm.invite("till", "north")]);
+    let total = r#"{"total": {"fold": "sum", "value": "\"gundb.add\".total"}}"#;
+    till.says(&["view", "create", "stale", "sale", total]);
+    has(firm.at("hub").says(&["table", "advise", "public"]), "2 tables, 1 by that column and 1 by foreign keys");
+    firm.hub.run(SCOPES).await;
+    assert!(!firm.at("hub").says(&["table", "advise", "public"]).contains("by that column"));
+    for (kind, data) in [("Inserted", r#"{"shop": "north"}"#), ("Updated", r#"{"gundb.add": {"total": 7}}"#)] {
+        till.says(&["append", "sale", kind, "--key", "t", "--data", data]);
+        till.says(&["sync", "--once"]);
+    }
+    until_says(&firm.hub, SALES, "t:north:7").await;
+    till.says(&["sync", "--once"]);
+    let health = gundb_clusters::daemon::output(&till.at, &["health"]);
+    has(String::from_utf8(health.stdout).unwrap(), "View \"stale\" misses changes");
+    till.says(&["view", "create", "sales", "scope/north", total, "--key", "@row", "--filter", "@table = 'sale'"]);
+    assert_eq!(Vec::from_iter(till.says(&["view", "show", "sales"]).split_whitespace()).join(" "), "row total n 1 t 7");
+}
