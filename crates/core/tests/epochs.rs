@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::strategies::{any_clock, any_dot, cases, lane, site, stream};
-use gundb_core::epochs::{EpochBlock, EpochNumbers, StoredEpoch, pack};
+use gundb_core::epochs::{Baselines, EpochBlock, EpochNumbers, StoredEpoch, pack};
 use gundb_core::{Clock, Dot, Hlc};
 use proptest::prelude::*;
 
@@ -101,8 +101,60 @@ impl Site {
     }
 }
 
+#[derive(Default)]
+struct StoredBaselines(BTreeMap<u64, Clock>);
+
+impl Baselines for StoredBaselines {
+    type Error = ();
+
+    fn around(&self, id: u64) -> Result<Vec<(u64, Clock)>, ()> {
+        let near = self.0.range(..=id).next_back().into_iter().chain(self.0.range(id + 1..).next());
+        Ok(near.map(|(id, clock)| (*id, clock.clone())).collect())
+    }
+
+    fn add(&mut self, id: u64, clock: &Clock) -> Result<(), ()> {
+        assert!(self.0.values().all(|other| other.len() != clock.len()));
+        self.0.insert(id, clock.clone());
+        Ok(())
+    }
+}
+
+/// Adds 300 lanes to a clock.
+fn large(mut clock: Clock) -> Clock {
+    clock.extend((1..=300).map(|run| Dot::new(site(2), stream(1), lane(run, 0), 2).unwrap()));
+    clock
+}
+
 proptest! {
     #![proptest_config(cases(100))]
+
+    #[test]
+    fn new_lanes_of_a_large_clock_are_read_back(steps in prop::collection::vec(any_clock(), 2..10)) {
+        let mut clock = large(Clock::new());
+        let epochs = steps.iter().zip(0..).map(|(applied, number)| {
+            clock = clock.join(applied);
+            StoredEpoch { number, since: None, clock: clock.clone() }
+        });
+        check(epochs.collect())?;
+    }
+
+    #[test]
+    fn relative_blocks_are_read_back_and_damage_causes_no_panic(
+        blocks in prop::collection::vec((any_clock(), any::<Vec<u8>>(), any::<(prop::sample::Index, u8)>()), 2..10),
+    ) {
+        let mut baselines = StoredBaselines::default();
+        for (clock, later, (place, damage)) in blocks {
+            let block = EpochBlock { first: StoredEpoch { number: 3, since: None, clock: large(clock) }, later };
+            prop_assert_eq!(EpochBlock::baseline_of(&block.encode()), None);
+            let mut bytes = block.encode_relative(&mut baselines).unwrap().unwrap();
+            let baseline = &baselines.0[&EpochBlock::baseline_of(&bytes).unwrap()];
+            prop_assert_eq!(&EpochBlock::decode_relative(3, &bytes, baseline)?, &block);
+            let place = place.index(bytes.len() - block.later.len());
+            prop_assert!(EpochBlock::decode_relative(3, &bytes[..place], baseline).is_err());
+            bytes[place] = damage;
+            let _ = EpochBlock::decode_relative(3, &bytes, baseline).map(|block| block.epochs());
+        }
+    }
 
     #[test]
     fn no_event_loses_its_epoch_and_each_minute_keeps_its_last(acts in prop::collection::vec(any_act(), 1..120)) {

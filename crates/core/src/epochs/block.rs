@@ -18,6 +18,8 @@ use crate::id::{Dot, Lane, SEQ_MAX, SiteId, StreamId};
 const LATER_BYTES_MAX: usize = 1_400;
 /// The same for each lane of a large clock, so that whole clocks never take much more room than differences.
 const LATER_BYTES_A_LANE: usize = 4;
+/// Lanes up to which a block's first clock is stored whole, and its new lanes are written in full.
+pub(super) const SMALL_LANES_MAX: usize = 64;
 
 /// First byte of an encoded block with later epochs. A block without any is encoded as a clock, which begins with 1.
 const VERSION: u8 = 2;
@@ -266,6 +268,14 @@ impl Position {
         moves
     }
 
+    /// Returns the index of a lane of a large first clock that has the site and stream of a dot.
+    fn sibling(&self, of: &Dot) -> Option<usize> {
+        let (first, _) = self.lanes.split_at(self.first_lanes);
+        let index = first.partition_point(|dot| (dot.site, dot.stream) < (of.site, of.stream));
+        let found = first.get(index)?;
+        (first.len() > SMALL_LANES_MAX && (found.site, found.stream) == (of.site, of.stream)).then_some(index)
+    }
+
     fn add_lane(&mut self, dot: Dot) {
         self.added.insert((dot.site, dot.stream, dot.lane), self.lanes.len());
         self.lanes.push(dot);
@@ -288,7 +298,8 @@ impl Position {
         }
         let mut next = 0;
         for (index, to) in moves {
-            put_varint(later, (index - next) as u64);
+            let sibling = if index < self.lanes.len() { None } else { self.sibling(&to) };
+            put_varint(later, (index - next + sibling.map_or(0, |sibling| sibling + 1)) as u64);
             next = index + 1;
             match self.lanes.get_mut(index) {
                 Some(lane) => {
@@ -296,8 +307,10 @@ impl Position {
                     lane.seq = to.seq;
                 }
                 None => {
-                    later.extend_from_slice(to.site.0.as_bytes());
-                    later.extend_from_slice(to.stream.0.as_bytes());
+                    if sibling.is_none() {
+                        later.extend_from_slice(to.site.0.as_bytes());
+                        later.extend_from_slice(to.stream.0.as_bytes());
+                    }
                     later.extend_from_slice(&to.lane.to_bits().to_be_bytes());
                     put_varint(later, to.seq);
                     self.add_lane(to);
@@ -328,10 +341,14 @@ impl Walk<'_> {
         let mut index = 0;
         for _ in 0..head >> 1 {
             index = sum(index, reader.varint()?)?;
-            let known = usize::try_from(index).ok().filter(|index| *index <= at.lanes.len());
-            let known = known.ok_or(Reader::error_at(offset, DecodeProblem::Order))?;
+            let position = usize::try_from(index).ok().filter(|index| *index <= at.lanes.len() + at.first_lanes);
+            let position = position.ok_or(Reader::error_at(offset, DecodeProblem::Order))?;
+            let known = position.min(at.lanes.len());
             if known == at.lanes.len() {
-                let (site, stream) = (SiteId(reader.uuid()?), StreamId(reader.uuid()?));
+                let (site, stream) = match position.checked_sub(known + 1).and_then(|sibling| at.lanes.get(sibling)) {
+                    Some(sibling) => (sibling.site, sibling.stream),
+                    None => (SiteId(reader.uuid()?), StreamId(reader.uuid()?)),
+                };
                 let lane = Lane::from_bits(reader.u64()?).ok_or(Reader::error_at(offset, DecodeProblem::Integer))?;
                 at.add_lane(Dot { site, stream, lane, seq: 0 });
             }
@@ -343,7 +360,7 @@ impl Walk<'_> {
                 }
                 at.clock.advance(lane);
             }
-            index += 1;
+            index = known as u64 + 1;
         }
         Ok(true)
     }
