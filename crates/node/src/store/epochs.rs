@@ -1,9 +1,10 @@
-//! The table of epochs. Each row has one epoch, packed together with later epochs of the same run.
+//! The table of epochs. Each row has one epoch, packed together with later epochs of the same run. Baselines
+//! come first, under keys that no run has.
 //!
 //! Invariant: an epoch is in the last row of its run whose number does not exceed its own.
 
-use gundb_core::Epoch;
-use gundb_core::epochs::{EpochBlock, StoredEpoch, pack, repack};
+use gundb_core::epochs::{Baselines, EpochBlock, StoredEpoch, pack, repack};
+use gundb_core::{Clock, Epoch};
 use redb::{Database, ReadableTable, Table};
 use std::collections::BTreeSet;
 use std::ops::Bound;
@@ -22,11 +23,60 @@ type Value = &'static [u8];
 pub fn block_of(table: &impl ReadableTable<Key, Value>, epoch: &Epoch) -> Result<Option<EpochBlock>> {
     let (first, last) = (epoch_bytes(&Epoch { number: 0, ..*epoch }), epoch_bytes(epoch));
     let found = table.range::<&[u8; 30]>(&first..=&last)?.next_back().transpose()?;
-    found.map(|(key, block)| decode(key.value(), block.value())).transpose()
+    found.map(|(key, block)| decode(table, key.value(), block.value())).transpose()
 }
 
-fn decode(key: &[u8; 30], block: &[u8]) -> Result<EpochBlock> {
-    EpochBlock::decode(epoch_number(key), block).map_err(Error::damaged)
+fn decode(table: &impl ReadableTable<Key, Value>, key: &[u8; 30], block: &[u8]) -> Result<EpochBlock> {
+    let Some(id) = EpochBlock::baseline_of(block) else {
+        return EpochBlock::decode(epoch_number(key), block).map_err(Error::damaged);
+    };
+    let baseline = table.get(&baseline_key(id))?.ok_or_else(|| Error::damaged("a baseline of epochs is missing"))?;
+    let baseline = Clock::decode(baseline.value()).map_err(Error::damaged)?;
+    EpochBlock::decode_relative(epoch_number(key), block, &baseline).map_err(Error::damaged)
+}
+
+fn baseline_key(id: u64) -> [u8; 30] {
+    of_run(&[0; 30], id)
+}
+
+struct BaselineRows<'a, 't>(&'a mut Table<'t, Key, Value>);
+
+impl Baselines for BaselineRows<'_, '_> {
+    type Error = Error;
+
+    fn around(&self, id: u64) -> Result<Vec<(u64, Clock)>> {
+        let between = |first, last| self.0.range::<&[u8; 30]>(&baseline_key(first)..=&baseline_key(last));
+        let mut found = Vec::new();
+        for row in between(0, id)?.next_back().into_iter().chain(between(id + 1, u64::MAX)?.next()) {
+            let (key, clock) = row?;
+            found.push((epoch_number(key.value()), Clock::decode(clock.value()).map_err(Error::damaged)?));
+        }
+        Ok(found)
+    }
+
+    fn add(&mut self, id: u64, clock: &Clock) -> Result<()> {
+        Ok(self.0.insert(&baseline_key(id), clock.encode().as_slice()).map(drop)?)
+    }
+}
+
+/// Writes a block's row.
+fn put(table: &mut Table<'_, Key, Value>, key: &[u8; 30], block: &EpochBlock) -> Result<()> {
+    let bytes = block.encode_relative(&mut BaselineRows(table))?.unwrap_or_else(|| block.encode());
+    Ok(table.insert(key, bytes.as_slice()).map(drop)?)
+}
+
+/// Replaces the later epochs in the row of `before`, without searching for a baseline again.
+fn replace_later(
+    table: &mut Table<'_, Key, Value>,
+    key: &[u8; 30],
+    before: &EpochBlock,
+    block: &EpochBlock,
+) -> Result<()> {
+    let relative = table.get(key)?.and_then(|row| {
+        EpochBlock::baseline_of(row.value())?;
+        Some([row.value().strip_suffix(before.later.as_slice())?, &block.later].concat())
+    });
+    Ok(table.insert(key, relative.unwrap_or_else(|| block.encode()).as_slice()).map(drop)?)
 }
 
 /// Stores epochs of the run to which `run` belongs.
@@ -40,12 +90,16 @@ pub fn store(table: &mut Table<'_, Key, Value>, run: &Epoch, mut epochs: Vec<Sto
             None => None,
         };
         let rest = epochs.split_off(epochs.partition_point(|epoch| next.is_none_or(|next| epoch.number < next)));
-        let blocks = match block_of(table, &Epoch { number: first, ..*run })? {
+        let before = block_of(table, &Epoch { number: first, ..*run })?;
+        let blocks = match before.clone() {
             Some(before) => before.with_epochs(epochs).map_err(Error::damaged)?,
             None => pack(epochs),
         };
         for block in &blocks {
-            table.insert(&key(block.first.number), block.encode().as_slice())?;
+            match before.as_ref().filter(|before| before.first == block.first) {
+                Some(before) => replace_later(table, &key(block.first.number), before, block)?,
+                None => put(table, &key(block.first.number), block)?,
+            }
         }
         epochs = rest;
     }
@@ -77,19 +131,19 @@ pub fn delete(table: &mut Table<'_, Key, Value>, run: &Epoch, mut numbers: BTree
         let kept = &numbers_in(&block)? - &numbers.split_off(&block.first.number);
         table.remove(&key(block.first.number))?;
         for block in repack(&[block], &kept).map_err(Error::damaged)? {
-            table.insert(&key(block.first.number), block.encode().as_slice())?;
+            put(table, &key(block.first.number), &block)?;
         }
     }
     Ok(())
 }
 
-/// Packs the epochs of a file written by an older release, which has one row per epoch.
+/// Packs the epochs of a file written by an older release, which has one row per epoch, or no baselines.
 pub fn pack_all(database: &Database) -> Result<()> {
     let mut transaction = database.begin_write()?;
     transaction.set_two_phase_commit(true);
     {
         let table = &mut WriteTables::open(&transaction)?.epoch;
-        let mut after = Bound::Unbounded;
+        let mut after = Bound::Excluded(baseline_key(u64::MAX));
         while let Some((last, rows)) = unpacked(table, after)? {
             if rows.len() > 1 {
                 let run = last;
@@ -97,8 +151,10 @@ pub fn pack_all(database: &Database) -> Result<()> {
                     table.remove(&of_run(&run, block.first.number))?;
                 }
                 for block in pack(rows.into_iter().map(|block| block.first).collect()) {
-                    table.insert(&of_run(&run, block.first.number), block.encode().as_slice())?;
+                    put(table, &of_run(&run, block.first.number), &block)?;
                 }
+            } else if let Some(block) = rows.first() {
+                put(table, &last, block)?;
             }
             after = Bound::Excluded(last);
         }
@@ -113,8 +169,8 @@ fn of_run(key: &[u8; 30], number: u64) -> [u8; 30] {
     key
 }
 
-/// Returns the next rows of one run that have a single epoch each, and the key of the last row visited. None at the end
-/// of the table.
+/// Returns the next rows of one run that have a single epoch each, or one row with several, and the key of the last
+/// of them. None at the end of the table.
 fn unpacked(
     table: &impl ReadableTable<Key, Value>,
     after: Bound<[u8; 30]>,
@@ -122,19 +178,23 @@ fn unpacked(
     let mut found: Option<([u8; 30], Vec<EpochBlock>)> = None;
     for row in table.range::<&[u8; 30]>((after.as_ref(), Bound::Unbounded))? {
         let (key, block) = row?;
-        let (key, block) = (*key.value(), decode(key.value(), block.value())?);
+        let (key, block) = (*key.value(), decode(table, key.value(), block.value())?);
         let (last, rows) = found.get_or_insert((key, Vec::new()));
         if last[..22] != key[..22] || !block.later.is_empty() && !rows.is_empty() || rows.len() >= ROWS_MAX {
             break;
         }
         *last = key;
-        if !block.later.is_empty() {
+        let is_packed = !block.later.is_empty();
+        rows.push(block);
+        if is_packed {
             break;
         }
-        rows.push(block);
     }
     Ok(found)
 }
+
+#[cfg(test)]
+mod fleet_tests;
 
 #[cfg(test)]
 mod tests {
@@ -165,7 +225,7 @@ mod tests {
         table.len().unwrap()
     }
 
-    fn write(database: &Database, write: impl FnOnce(&mut Table<'_, Key, Value>)) {
+    pub(super) fn write(database: &Database, write: impl FnOnce(&mut Table<'_, Key, Value>)) {
         let transaction = database.begin_write().unwrap();
         write(&mut transaction.open_table(EPOCH).unwrap());
         transaction.commit().unwrap();

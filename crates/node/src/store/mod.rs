@@ -120,9 +120,9 @@ use crate::view::self_check::Schedule;
 /// File name within the store's directory.
 pub(crate) const FILE: &str = "gundb.redb";
 /// Version of the file format. Version 1, which has no packed epochs, 2, which has no shortened events, 3, which has no
-/// notes of contested keys, and 4, which has no proofs or holes, are still read; a file opened for writing is marked
-/// with this version.
-const FORMAT: u8 = 5;
+/// notes of contested keys, 4, which has no proofs or holes, and 5, which has no baselines, are still read; a file
+/// opened for writing is marked with this version.
+const FORMAT: u8 = 6;
 const FORMAT_UNPACKED: u8 = 1;
 
 #[derive(Debug, Clone, Copy)]

@@ -9,6 +9,7 @@
 //! | `id` | id (16 bytes), place (8 bytes) | nothing |
 //! | `keyed` | group (4), hash of the key (8), place (8) | nothing |
 //! | `epoch` | site, run, number (30 bytes) | its clock and later epochs of the run, packed by `gundb_core::epochs` |
+//! | `epoch` | 22 zeros, id (30 bytes) | a baseline: a clock that such rows share |
 //! | `span` | site, run, first stamp (30 bytes) | greatest stamp of a multi-stream transaction |
 //! | `stream` | stream id | group and name |
 //! | `definer` | a site whose definitions are trusted | nothing |
