@@ -76,6 +76,8 @@ COMMENT ON TABLE gundb.contact IS
 
 -- replace 630-flush.sql
 
+-- include 645-baselines.sql
+
 -- include 650-transfers.sql
 
 -- include 820-retention.sql approve_deletion

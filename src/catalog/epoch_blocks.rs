@@ -3,6 +3,7 @@
 //! Must hold: an epoch to which a row of `gundb.epoch` adds is kept.
 
 use crate::catalog::argument::{hlcs, int8s, uuids};
+use crate::catalog::epoch_baselines::BaselineTable;
 use crate::catalog::epochs::{base_clock, epoch, has_bases, incomplete, run_of};
 use crate::catalog::{extension, hlc_arg};
 use crate::error::{Result, internal};
@@ -19,6 +20,9 @@ const PACKED_MAX: i64 = 1_000;
 const PACKED_BYTES_MAX: i64 = 2_000_000;
 /// Number of epochs of a run that are not packed, since transactions that apply events read and delete them.
 const RECENT: i64 = 8;
+/// Bytes of a row's clock from which on its run is packed once it has ended, and maximum such runs in one transaction.
+const LARGE_BYTES_MIN: i64 = 1_024;
+const ENDED_MAX: i64 = 16;
 
 /// Maximum blocks thinned in one transaction.
 const THINNED_MAX: i64 = 20;
@@ -71,7 +75,7 @@ fn find_in_blocks(spi: &Spi, wanted: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord
     for row in rows.iter() {
         let (site, run) = run_of(row, 5)?;
         let numbers = of_run.get(&(site, run)).ok_or_else(incomplete)?;
-        let epochs = block(row)?.find(numbers).map_err(damaged)?;
+        let epochs = block(row, Mode::Read)?.find(numbers).map_err(damaged)?;
         let record = |StoredEpoch { number, clock, .. }| EpochRecord { epoch: Epoch { site, run, number }, clock };
         found.extend(epochs.into_iter().map(record));
     }
@@ -91,11 +95,11 @@ pub(super) fn blocks_around(spi: &Spi, stamp: Hlc) -> Result<Vec<EpochBlock>> {
         Mode::Read,
         0,
     )?;
-    rows.iter().map(block).collect()
+    rows.iter().map(|row| block(row, Mode::Read)).collect()
 }
 
-/// Packs some epochs of a run that has at least `rows_min` rows. Returns false if there is no such run. Only one
-/// transaction may pack at a time.
+/// Packs some epochs of a run that has at least `rows_min` rows, or else of runs that have ended. Returns false if
+/// there is no such run. Only one transaction may pack at a time.
 pub fn pack_epochs(rows_min: i64) -> Result<bool> {
     if !has_blocks() {
         return Ok(false);
@@ -122,16 +126,41 @@ pub fn pack_epochs(rows_min: i64) -> Result<bool> {
             Mode::Latest,
             1,
         )?;
-        let Some(row) = rows.first() else { return Ok(false) };
+        let Some(row) = rows.first() else { return pack_ended_runs(spi) };
         let recent = row.int8(5).ok_or_else(incomplete)?;
-        pack_run(spi, epoch(row)?, recent)?;
+        pack_run(spi, epoch(row)?, recent - 1)?;
         Ok(true)
     })
 }
 
-/// Packs epochs of a run from its first row up to `end`, together with the preceding block, and stops at the next
+/// Packs some runs of other sites that have large clocks, with their last epochs. Returns false if there are none.
+///
+/// Run numbers are random, so the run that last got a row counts as its site's present one. If that is wrong, as it may
+/// be after a restore, the next epoch of the present run is stored whole.
+fn pack_ended_runs(spi: &Spi) -> Result<bool> {
+    if !BaselineTable::exists()? {
+        return Ok(false);
+    }
+    let runs = spi.run(
+        "SELECT first, NULL, site, run, last
+           FROM (SELECT site, run, min(number) AS first, max(number) AS last, max(pg_column_size(clock)) AS bytes,
+                        row_number() OVER (PARTITION BY site ORDER BY min(age(xmin)), max(pg_column_size(clock)) DESC) AS place
+                   FROM gundb.epoch GROUP BY site, run HAVING count(since) = 0) AS runs
+          WHERE place > 1 AND bytes >= $1 ORDER BY bytes LIMIT $2",
+        &[arg::int8(LARGE_BYTES_MIN), arg::int8(ENDED_MAX)],
+        Mode::Latest,
+        0,
+    )?;
+    for row in runs.iter() {
+        let (first, last) = (epoch(row)?, row.int8(5).ok_or_else(incomplete)?);
+        spi::connect(|spi| pack_run(spi, first, last))?;
+    }
+    Ok(!runs.is_empty())
+}
+
+/// Packs epochs of a run from its first row through `last`, together with the preceding block, and stops at the next
 /// block.
-fn pack_run(spi: &Spi, of_run: Epoch, end: i64) -> Result<()> {
+fn pack_run(spi: &Spi, of_run: Epoch, last: i64) -> Result<()> {
     let (site, run, first) =
         (arg::uuid(of_run.site.0.as_bytes()), arg::int8(of_run.run.number() as i64), of_run.number as i64);
     let base = if has_bases()? { "base" } else { "NULL::pg_catalog.int8" };
@@ -142,24 +171,24 @@ fn pack_run(spi: &Spi, of_run: Epoch, end: i64) -> Result<()> {
         Mode::Latest,
         1,
     )?;
-    let before = rows.first().map(block).transpose()?;
+    let before = rows.first().map(|row| block(row, Mode::Latest)).transpose()?;
     let taken = spi.run(
         &format!("DELETE FROM gundb.epoch WHERE ctid = ANY (ARRAY(
              SELECT batch.ctid
                FROM (SELECT e.ctid, row_number() OVER running AS place, sum(pg_column_size(e.clock)) OVER running AS bytes
                        FROM gundb.epoch e
                       WHERE e.site = $1 AND e.run = $2
-                        AND e.number < least($4, (SELECT min(b.number) FROM gundb.epoch_block b
-                                                   WHERE b.site = $1 AND b.run = $2 AND b.number > $3))
+                        AND e.number <= least($4, (SELECT min(b.number) - 1 FROM gundb.epoch_block b
+                                                    WHERE b.site = $1 AND b.run = $2 AND b.number > $3))
                      WINDOW running AS (ORDER BY e.number ROWS UNBOUNDED PRECEDING)
                       ORDER BY e.number LIMIT $5) AS batch
               WHERE batch.place = 1 OR batch.bytes <= $6))
          RETURNING number, clock, since, ''::pg_catalog.bytea, {base}"),
-        &[site, run, arg::int8(first), arg::int8(end), arg::int8(PACKED_MAX), arg::int8(PACKED_BYTES_MAX)],
+        &[site, run, arg::int8(first), arg::int8(last), arg::int8(PACKED_MAX), arg::int8(PACKED_BYTES_MAX)],
         Mode::Latest,
         0,
     )?;
-    let taken = taken.iter().map(|row| Ok((block(row)?.first, row.int8(5))));
+    let taken = taken.iter().map(|row| Ok((block(row, Mode::Latest)?.first, row.int8(5))));
     let epochs = made_whole(of_run, taken.collect::<Result<_>>()?)?;
     let mut blocks = match before.clone() {
         Some(before) => before.with_epochs(epochs).map_err(damaged)?,
@@ -237,7 +266,7 @@ pub fn old_epochs(before: Hlc) -> Result<Option<OldEpochs>> {
         let (site, run) = run_of(first, 5)?;
         let mut old = OldEpochs { site, run, blocks: Vec::new(), beginnings: Vec::new() };
         for row in rows.iter() {
-            let block = block(row)?;
+            let block = block(row, Mode::Latest)?;
             let beginnings = block.beginnings().map_err(damaged)?;
             if beginnings.iter().any(|(_, since)| *since >= Some(before)) {
                 break;
@@ -264,7 +293,7 @@ pub fn epochs_to_thin(first: Epoch, last: u64) -> Result<OldEpochs> {
         let all = format!("SELECT number, clock, since, later FROM gundb.epoch_block WHERE {in_range} ORDER BY number");
         let mut old = OldEpochs { site, run, blocks: Vec::new(), beginnings: Vec::new() };
         for row in spi.run(&all, &args, Mode::Latest, 0)?.iter().take_while(|row| row.hlc(3).is_none()) {
-            let block = block(row)?;
+            let block = block(row, Mode::Latest)?;
             old.beginnings.extend(block.beginnings().map_err(damaged)?);
             old.blocks.push(block);
         }
@@ -298,16 +327,22 @@ pub fn thin_epochs(old: &OldEpochs, mut kept: BTreeSet<u64>) -> Result<()> {
     })
 }
 
-/// Returns blocks of a run as arguments: site and run, then an array for each column.
+/// Returns blocks of a run as arguments: site and run, then an array for each column. Adds the baselines they need.
 fn block_args([site, run]: [Arg; 2], blocks: &[EpochBlock]) -> Result<[Arg; 6]> {
-    let clocks = blocks.iter().map(|block| Some(datum::varlena(&block.first.clock.encode())));
+    let (mut clocks, mut later) = (Vec::new(), Vec::new());
+    for block in blocks {
+        let relative = if BaselineTable::exists()? { block.encode_relative(&mut BaselineTable)? } else { None };
+        let clock = if relative.is_some() { &Clock::new() } else { &block.first.clock };
+        clocks.push(Some(datum::varlena(&clock.encode())));
+        later.push(Some(datum::varlena(relative.as_ref().unwrap_or(&block.later))));
+    }
     Ok([
         site,
         run,
         int8s(blocks.iter().map(|block| block.first.number)),
-        arg::array(extension()?.clock_type, clocks),
+        arg::array(extension()?.clock_type, clocks.into_iter()),
         hlcs(blocks.iter().map(|block| block.first.since))?,
-        arg::array(pg_sys::BYTEAOID, blocks.iter().map(|block| Some(datum::varlena(&block.later)))),
+        arg::array(pg_sys::BYTEAOID, later.into_iter()),
     ])
 }
 
@@ -323,10 +358,16 @@ pub(super) fn damaged(why: DecodeError) -> crate::error::Failure {
     internal(format!("gundb.epoch_block holds a damaged row: {why}"))
 }
 
-/// Reads a block from a row with the columns number, clock, since and later.
-fn block(row: Row) -> Result<EpochBlock> {
+/// Reads a block from a row with the columns number, clock, since and later, which was read in `mode`.
+fn block(row: Row, mode: Mode) -> Result<EpochBlock> {
     let number = row.int8(1).ok_or_else(incomplete)? as u64;
+    let later = row.bytes(4).unwrap_or_default();
+    if let Some(id) = EpochBlock::baseline_of(&later) {
+        let mut block = EpochBlock::decode_relative(number, &later, &BaselineTable::get(id, mode)?).map_err(damaged)?;
+        block.first.since = row.hlc(3);
+        return Ok(block);
+    }
     let clock = row.clock(2)?.ok_or_else(incomplete)?;
     let first = StoredEpoch { number, since: row.hlc(3), clock };
-    Ok(EpochBlock { first, later: row.bytes(4).unwrap_or_default() })
+    Ok(EpochBlock { first, later })
 }

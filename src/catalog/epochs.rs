@@ -133,7 +133,7 @@ fn stored_clock(clock: Datum) -> Result<Clock> {
     }
 }
 
-/// Returns the row of an epoch in this transaction's snapshot. The last epochs of a run have one.
+/// Returns the row of an epoch in this transaction's snapshot. The last epochs of this run have one.
 pub fn epoch_row(epoch: Epoch) -> Result<Option<EpochRow>> {
     let mut found = None;
     each_recent(&[epoch].into(), |_, row| row().map(|row| found = Some(row)))?;

@@ -15,6 +15,7 @@ mod definitions;
 mod denial;
 mod documents;
 mod early;
+mod epoch_baselines;
 mod epoch_blocks;
 mod epoch_table;
 mod epochs;

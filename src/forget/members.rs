@@ -38,6 +38,7 @@ pub fn read(log: &Database) -> Result<Members> {
         "definition",
         "definer",
         "epoch",
+        "epoch_baseline",
         "epoch_block",
         "trust_note",
         "forget_order",

@@ -60,8 +60,8 @@ pub fn before_commit() -> Result<()> {
     })
 }
 
-/// Packs some epochs of a run that has at least `rows_min` rows. Returns false if there is none, or if the database is
-/// being restored.
+/// Packs some epochs of a run that has at least `rows_min` rows, or has ended. Returns false if there is none, or if
+/// the database is being restored.
 pub fn pack(rows_min: i64) -> Result<bool> {
     if catalog::is_being_restored()? {
         return Ok(false);

@@ -38,7 +38,7 @@ sql_function! {
                 _ if lag == 0 => 0,
                 Entry::Occupied(entry) => unread(backlog, entry.get()),
                 Entry::Vacant(entry) => {
-                    ensure_readable(&["epoch", "epoch_block", "own_run"])?;
+                    ensure_readable(&["epoch", "epoch_baseline", "epoch_block", "own_run"])?;
                     unread(backlog, entry.insert(clock_at(backlog.deadline)?))
                 }
             };
