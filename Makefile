@@ -453,7 +453,7 @@ bench-rest: extension-15 ## Transaction ids and bytes of two connected sites at 
 	@tests/setup.sh bench
 	@benches/rest.sh $(BENCH_REST)
 
-bench-epochs: extension-15 ## What a day leaves in gundb.epoch at ten deliveries a second between five sites (minutes)
+bench-epochs: extension-15 ## The size of epochs: a year of 100 devices, and a busy day of five sites (minutes)
 	@benches/epochs.sh
 
 # --- keep it tidy -----------------------------------------------------------------------------------------------------

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # What a site keeps of the contexts of events: bytes a day at ten deliveries a second between five sites, and what a whole
-# clock for each would take. `make bench-epochs` builds a release and calls this. It takes about five minutes.
+# clock for each would take. Before that, the epochs of a year of a large fleet. `make bench-epochs` calls this. It takes about
+# ten minutes.
 #
-#   epochs.sh [ROUNDS]
+#   epochs.sh [ROUNDS]      with 0, only the fleet
 #
 # In each round (1,500 of them) each site appends an event, and the four others take it in: four deliveries a site. The day
 # is reckoned from what that leaves, with one epoch more a minute, which is kept for gundb.clock_at().
@@ -17,6 +18,13 @@ sql() { psql -X -q -A -t -v ON_ERROR_STOP=1 "$@"; }
 
 cluster_start epochs 15 fsync=off max_worker_processes=16 gundb.dial_peers=off
 cluster_use epochs
+
+echo 'the epochs of 100 devices with 52 restarts each (target: 20 MB at a device)'
+cargo test -q --workspace --lib -- --ignored --nocapture size_of_a_year_of_a_hundred_devices | grep -o 'edge store.*'
+createdb fleet
+sql -d fleet -f benches/epochs_fleet.sql
+((rounds > 0)) || exit 0
+
 for ((site = 1; site <= sites; site++)); do
     createdb "site$site"
     sql -d "site$site" -c 'CREATE EXTENSION gundb' -c "SELECT gundb.create_stream('orders')" >/dev/null
