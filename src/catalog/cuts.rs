@@ -3,7 +3,7 @@
 //! Unsafe: a lookup without a statement.
 
 use super::retention::{holes, read, retains, write};
-use crate::catalog::{StreamTable, lookup, streams, tracked_at};
+use crate::catalog::{StreamTable, lookup, scoped_in, streams, tracked_at};
 use crate::error::{Result, internal};
 use crate::pg::datum::bytes_of;
 use crate::pg::spi::arg;
@@ -79,8 +79,12 @@ pub fn awaited_cut(stream: StreamId) -> Result<Option<Hole>> {
 pub fn awaiting_cuts() -> Result<Vec<(StreamTable, Hole)>> {
     let (holes, mut found) = (holes(None)?, Vec::new());
     for table in if holes.is_empty() { Vec::new() } else { streams()? } {
-        if holes.iter().any(|hole| hole.anchor.stream == table.stream) && tracked_at(&table.name)?.is_some() {
-            found.extend(awaited_cut(table.stream)?.map(|hole| (table, hole)));
+        let own = Vec::from_iter(holes.iter().filter(|hole| hole.anchor.stream == table.stream).copied());
+        if !own.is_empty()
+            && let Some(hole) = uncovered(cut(table.stream, CutFor::Rows)?.as_ref(), &own)
+            && has_rows(&table.name)?
+        {
+            found.push((table, *hole));
         }
     }
     Ok(found)
@@ -91,4 +95,17 @@ pub fn cut_definitions(stream: StreamId) -> Result<Vec<String>> {
     let statement = "SELECT data::text FROM gundb.definition
                       WHERE key = $1 AND site IN (SELECT site FROM gundb.definer UNION ALL SELECT site FROM gundb.own_run)";
     read(statement, &[arg::text(&gundb_core::retention::Cuts::key(stream))], |row| row.text(1))
+}
+
+/// Returns true for the history of a table, and for a scope, which a device may have begun as a plain stream.
+pub fn has_rows(stream: &str) -> Result<bool> {
+    Ok(tracked_at(stream)?.is_some() || !scoped_in(stream)?.is_empty())
+}
+
+/// Returns the streams that waiting transactions declare.
+pub fn staged_declarations() -> Result<Vec<String>> {
+    let statement = r#"
+        SELECT jsonb_path_query(s.document, p) #>> '{}'
+          FROM gundb.staged s, unnest(ARRAY['$.declares[*]', '$.events[*] ? (@.type == "StreamDeclared").key']::jsonpath[]) p"#;
+    read(statement, &[], |row| row.text(1))
 }

@@ -33,7 +33,7 @@ impl LinkFilters {
 
 pub fn link_filters() -> Result<Vec<LinkFilters>> {
     let statement = "
-        SELECT p.name, p.push, s.their_pull, p.pull, s.their_push, c.site, NULL, p.accept = 'any'
+        SELECT p.name, p.push, s.their_pull, p.pull, s.their_push, coalesce(s.site, c.site), NULL, p.accept = 'any'
           FROM gundb.peer p LEFT JOIN gundb.peer_state s ON s.name = p.name AND s.role = ''
           LEFT JOIN gundb.contact c ON c.name = p.name AND c.role = ''
          UNION

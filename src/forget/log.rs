@@ -24,6 +24,7 @@ use gundb_core::sync::filter::system_stream;
 use gundb_core::tracked::Cut;
 use gundb_core::{Clock, Dot, Epoch, Event, Hlc, Json, Limits, SiteId, StreamId};
 use pgrx::pg_sys;
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use uuid::Uuid;
@@ -40,6 +41,7 @@ pub struct Database {
     patience: Option<LockTimeout>,
     /// The first reason for which an event was left as it is.
     pub refusal: Option<AttemptError>,
+    links: OnceCell<Vec<catalog::LinkFilters>>,
 }
 
 impl From<ForgetError> for Failure {
@@ -69,14 +71,14 @@ impl Database {
     fn of(streams: impl IntoIterator<Item = StreamTable>) -> Result<Database> {
         let site = catalog::site_if_any()?.unwrap_or(SiteId(Uuid::nil()));
         let tables = streams.into_iter().map(|table| (table.stream, table)).collect();
-        Ok(Database { site, tables, patience: None, refusal: None })
+        Ok(Database { site, tables, patience: None, refusal: None, links: OnceCell::new() })
     }
 
     /// Locks one stream for changing. Reads then show everything that has committed.
     pub fn for_changing(stream: StreamTable, patience: LockTimeout) -> Result<Database> {
         advisory::lock_contents(stream.table, pg_sys::ExclusiveLock)?;
         let tables = BTreeMap::from([(stream.stream, stream)]);
-        Ok(Database { site: run::site()?, tables, patience: Some(patience), refusal: None })
+        Ok(Database { site: run::site()?, tables, patience: Some(patience), refusal: None, links: OnceCell::new() })
     }
 
     pub fn table(&self, stream: StreamId) -> Option<&StreamTable> {
@@ -247,6 +249,25 @@ impl RetainedLog for Database {
         keyring::read(|keys| {
             gundb_site::retention::receivers(keys, catalog::configured_links()?, stream, catalog::pulls_of)
         })
+    }
+
+    fn sends(&self, site: SiteId, stream: &str) -> Result<Option<bool>> {
+        let links = match self.links.get() {
+            Some(known) => known,
+            None => tracking::links::all().map(|all| self.links.get_or_init(|| all))?,
+        };
+        Ok(links.iter().filter(|link| link.site == Some(site)).map(|link| link.sends(stream)).max())
+    }
+
+    fn held_streams(&self) -> Result<Vec<String>> {
+        Ok(catalog::current_streams()?.iter().map(|table| table.name.clone()).collect())
+    }
+
+    fn declared_streams(&self) -> Result<Vec<String>> {
+        let mut names = catalog::known_streams()?;
+        // A declaration may still wait with its transaction.
+        names.extend(catalog::staged_declarations()?);
+        Ok(names.into_iter().collect())
     }
 
     fn orders(&self, stream: StreamId) -> Result<BTreeSet<Dot>> {

@@ -84,9 +84,10 @@ impl Reach {
             tracking::refusal::refuse_stranger(stream.table)?;
             let divided = if scoped.contains(&stream.name) { table_of_stream(&stream.name)? } else { None };
             if let Some(tracked) = divided.filter(|it| it.is_divided()) {
-                let places = places_of(&log, &tracked, &tracked.with_prefix(key.to_owned()))?.len();
-                warn_of_namesakes(&tracked, key, places)?;
-                let has_key = places > 0;
+                let places = places_of(&log, &tracked, &tracked.with_prefix(key.to_owned()))?;
+                warn_of_namesakes(&tracked, key, places.len())?;
+                warn_of_dropped_past(&tracked, &places)?;
+                let has_key = !places.is_empty();
                 if is_chosen && !has_key {
                     return Err(in_no_scope(&tracked, key));
                 }
@@ -325,6 +326,22 @@ pub fn warn_of_namesakes(tracked: &Tracked, key: &str, places: usize) -> Result<
     crate::pg::boundary::warning_with_hint(
         format!("several scopes have a row \"{with_prefix}\", and the order covers them all"),
         "To forget only one, give gundb.forget its scope's stream. gundb.restore_forgotten takes an order back.",
+    )
+}
+
+/// Warns if this site can no longer tell whether a row was ever in other scopes than these `places`.
+pub fn warn_of_dropped_past(tracked: &Tracked, places: &[(StreamTable, String)]) -> Result<()> {
+    let with_holes = catalog::holes(None)?.into_iter().map(|hole| hole.anchor.stream);
+    let others = with_holes.filter(|id| places.iter().all(|(stream, _)| stream.stream != *id)).collect();
+    if tracked.parts_among(|| Ok(Some(others)))?.is_empty() {
+        return Ok(());
+    }
+    crate::pg::boundary::warning_with_hint(
+        format!(
+            "this site has dropped old events of \"{}\", so it may miss a scope that the row has left",
+            tracked.stream
+        ),
+        "If the row was ever in another scope, give the order also at a site with that scope's whole history.",
     )
 }
 

@@ -5,7 +5,7 @@ use crate::error::{Error, Result, state};
 use crate::forget::lives::Lives;
 use crate::forget::log::Database;
 use crate::forget::reach::{Reparented, stream_table};
-use crate::forget::reach::{in_no_scope, places_of, table_of_stream, warn_of_namesakes};
+use crate::forget::reach::{in_no_scope, places_of, table_of_stream, warn_of_dropped_past, warn_of_namesakes};
 use crate::forget::referring;
 use crate::log::run;
 use crate::monitoring::reads_all_of;
@@ -176,6 +176,7 @@ fn in_scopes(table: StreamTable, target: Target) -> Result<Vec<(StreamTable, Tar
     let places = spi::with_latest_snapshot(|| {
         places_of(&Database::for_reading()?, &tracked, &tracked.with_prefix(key.clone()))
     })?;
+    warn_of_dropped_past(&tracked, &places)?;
     if places.is_empty() {
         return Err(in_no_scope(&tracked, key));
     }

@@ -10,17 +10,18 @@ use crate::pg::call::ret;
 use crate::pg::{advisory, boundary, spi};
 use crate::replication::keyring;
 use crate::site::Site;
-use crate::tracking::table;
+use crate::tracking::{part, table};
 use crate::view::declare::own_stream;
 use crate::{catalog, sql_function};
 use gundb_core::forget::{DAY_MS, Log};
 use gundb_core::restamp::duration_text;
-use gundb_core::retention::{Closing, KEEP_MS, RetentionError, Settings, short_keep_warning};
+use gundb_core::retention::{Closing, KEEP_MS, RetentionError, Settings, is_group, is_tracked, short_keep_warning};
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::{StreamId, StreamName};
 use gundb_site::retention::{self, NewSetting};
 use gundb_site::{Backend, dropping};
 use pgrx::pg_sys;
+use std::collections::BTreeSet;
 use uuid::Uuid;
 
 sql_function! {
@@ -30,6 +31,11 @@ sql_function! {
         let keep_ms = call.arg(1).map(catalog::keep_ms).transpose()?;
         let (kept_by, shrinks_views) = (call.text(2).filter(|_| keep_ms.is_some()), call.bool(3) == Some(true));
         let is_here = lock(name)?;
+        let subject = retention::subject(&Site, name)?;
+        // Otherwise a scope that a device has begun would lose events without a cut.
+        if keep_ms.is_some() && !catalog::scoped_in(&subject)?.is_empty() && !keyring::read(|keys| is_tracked(keys.log()?, &subject))? {
+            return Err(RetentionError::Tracked.into());
+        }
         let keeper = kept_by.map(|kept_by| retention::find_keeper(&Site, name, kept_by, false)).transpose()?;
         Site.in_snapshot(|| retention::set(&mut Site, NewSetting { stream: name, keep_ms, keeper, shrinks_views }))?;
         if let Some(warning) = keep_ms.and_then(|keep_ms| short_keep_warning(name, keep_ms)) {
@@ -39,7 +45,7 @@ sql_function! {
         if !is_here && keep_ms.is_some() {
             boundary::notice(format!("stream \"{name}\" does not exist here; the retention applies once it does"))?;
         }
-        Ok(call.void())
+        tell_of_group(&subject).map(|()| call.void())
     }
 }
 
@@ -63,16 +69,24 @@ sql_function! {
         let after_ms = call.arg(1).map(catalog::keep_ms).transpose()?;
         let Some(tracked) = table::find(table)? else { return Err(table::not_tracked(table)?.into()) };
         lock(&tracked.stream)?;
-        tracked.history()?;
+        let subject = tracked.scoping().map_or_else(|| tracked.stream.clone(), |it| format!("{}/*", it.group));
         if after_ms.is_some_and(|ms| !KEEP_MS.contains(&ms)) {
             return Err(Error::new(state::INVALID_PARAMETER, "after must be between one second and a hundred years").into());
         }
         if let Some(after) = after_ms.filter(|ms| *ms < DAY_MS).map(duration_text) {
-            let message = format!("changes of \"{}\" become final after only {after}", tracked.stream);
+            let message = format!("changes of \"{subject}\" become final after only {after}");
             let hint = "An interval without a unit means seconds. After the commit, older changes cannot be reverted.";
             boundary::warning_with_hint(message, hint)?;
         }
-        keyring::read(|keys| close(keys.log()?, &tracked.stream, after_ms)).map(|()| call.void())
+        keyring::read(|keys| {
+            let log = keys.log()?;
+            if tracked.is_divided() && Settings::read(log)?.closing(&members::read(log)?, &tracked.stream).is_some() {
+                // The table has got its scopes since.
+                close(log, &tracked.stream, None)?;
+            }
+            close(log, &subject, after_ms)
+        })?;
+        tell_of_group(&subject).map(|()| call.void())
     }
 }
 
@@ -103,19 +117,40 @@ sql_function! {
     }
 }
 
-/// Checks that the caller may decide about a stream, and keeps dropping away from it. Returns false if the stream has
-/// not arrived. Its table will then belong to the extension's owner.
+/// Names the tables that a call has covered, if its subject is a group.
+fn tell_of_group(subject: &str) -> Result<()> {
+    let tables = if is_group(subject) { catalog::scoped_in(subject)? } else { Vec::new() };
+    if tables.is_empty() {
+        return Ok(());
+    }
+    boundary::notice(format!("this covers all scopes \"{subject}\", with the tables {}", tables.join(", ")))
+}
+
+/// Checks that the caller may decide about a stream or a group, and keeps dropping away from it. Returns false if it
+/// has not arrived. Its table will then belong to the extension's owner.
 fn lock(name: &str) -> Result<bool> {
     if name == SYSTEM_STREAM {
         return Err(RetentionError::Definitions.into());
     }
-    name.parse::<StreamName>().map_err(|why| Error::new(state::INVALID_PARAMETER, why.to_string()))?;
-    spi::as_owner(|| spi::with_latest_snapshot(run::open))?;
-    let is_here = spi::with_latest_snapshot(catalog::streams)?.iter().any(|table| table.name == name);
-    if is_here || !catalog::may_own(catalog::extension()?.event)? {
-        advisory::lock_contents(own_stream(name)?, pg_sys::ExclusiveLock)?;
+    if !is_group(name) {
+        name.parse::<StreamName>().map_err(|why| Error::new(state::INVALID_PARAMETER, why.to_string()))?;
     }
-    Site.lock_settings(name).map(|()| is_here)
+    spi::as_owner(|| spi::with_latest_snapshot(run::open))?;
+    let subject = retention::subject(&Site, name)?;
+    let mut names = BTreeSet::from_iter(retention::with_scopes(&Site, name)?);
+    // The owner of a group's tables decides also about the scopes that have not arrived.
+    names.extend(part::all_in(name)?.first().map(|part| part.stream.clone()));
+    let mut here = spi::with_latest_snapshot(catalog::streams)?;
+    here.retain(|table| names.contains(&table.name));
+    if here.is_empty() && !catalog::may_own(catalog::extension()?.event)? {
+        own_stream(name)?;
+    }
+    for table in &here {
+        advisory::lock_contents(own_stream(&table.name)?, pg_sys::ExclusiveLock)?;
+    }
+    names.insert(subject);
+    names.iter().try_for_each(|name| Site.lock_settings(name))?;
+    Ok(here.iter().any(|table| table.name == name || is_group(name)))
 }
 
 fn close(log: &Database, stream: &str, after_ms: Option<u64>) -> Result<()> {

@@ -15,10 +15,10 @@ use crate::{catalog, sql_function};
 use gundb_core::forget::Log;
 use gundb_core::health::{Finding, Problem, Tool};
 use gundb_core::report::Intervals;
-use gundb_core::retention::{self, Blocker, ClosedHistory, Settings};
+use gundb_core::retention::{self, Blocker, ClosedHistory, RetainedLog, Settings};
 use gundb_core::{Hlc, SiteId, StreamId};
 use gundb_site::{Backend, cutting, kept};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 sql_function! {
     /// `retention_rows()`
@@ -120,8 +120,11 @@ sql_function! {
 
 /// Returns [`retention::gaps`] by the names of their streams.
 fn gaps(log: &Database, settings: &Settings) -> Result<Vec<(String, Hlc)>> {
-    let named = |(id, before)| (log.table(id).map_or_else(|| id.0.to_string(), |table| table.name.clone()), before);
-    Ok(retention::gaps(log, settings, run::now_ms())?.into_iter().map(named).collect())
+    let gaps = retention::gaps(log, settings, run::now_ms())?;
+    // A scope has no table until its first event arrives.
+    let names = if gaps.is_empty() { Vec::new() } else { log.declared_streams()? };
+    let names = BTreeMap::from_iter(names.into_iter().map(|name| (StreamId::of_name(&name), name)));
+    Ok(gaps.into_iter().map(|(id, before)| (names.get(&id).cloned().unwrap_or(id.0.to_string()), before)).collect())
 }
 
 fn open() -> Result<(Database, Settings)> {
@@ -143,7 +146,14 @@ fn blockers(log: &Database, settings: &Settings) -> Result<BTreeMap<String, Opti
             *blocker = Some(Blocker::Clash);
         }
     }
+    let with_orders = BTreeSet::from_iter(log.records()?.into_iter().map(|order| order.dot.stream));
+    let mut of_groups = BTreeMap::<String, Option<Blocker>>::new();
     for name in settings.closed_here() {
+        if retention::group_of_table(log, name)?.is_some() {
+            let remedy = "Call gundb.close_history again. It then covers all tables of its group.";
+            all.insert(name.to_owned(), Some(Blocker::Cutting("it has got scopes since it was closed".into(), remedy)));
+            continue;
+        }
         if let Some((history, closed)) =
             log.table(StreamId::of_name(name)).zip(ClosedHistory::of(settings, &members, name))
             && let Some(blocker) = all.get_mut(name)
@@ -162,9 +172,19 @@ fn blockers(log: &Database, settings: &Settings) -> Result<BTreeMap<String, Opti
             let oversized = catalog::cut(history.stream, CutFor::Oversized)?
                 .map(|_| ("a whole row is too large for an event", remedy));
             let own = unfinished.or(oversized).map(|(reason, remedy)| Blocker::Cutting(reason.to_owned(), remedy));
-            *blocker = cutting::obstacle(&Site, name)?.or(own);
+            // Apart from orders and missing events, the scopes of a group have the same obstacles.
+            let is_alike = !with_orders.contains(&history.stream)
+                && !catalog::has_due_events(history.stream)?
+                && catalog::awaited_cut(history.stream)?.is_none();
+            let group = settings.closing(&members, name).map(|(closing, _)| &closing.stream);
+            let group = group.filter(|group| is_alike && *group != name);
+            let known = group.and_then(|group| of_groups.get(group).cloned());
+            let obstacle = known.map_or_else(|| cutting::obstacle(&Site, name), Ok)?;
+            of_groups.extend(group.map(|group| (group.clone(), obstacle.clone())));
+            *blocker = obstacle.or(own);
         }
     }
+    all.extend(of_groups.into_iter().filter(|(_, obstacle)| obstacle.is_some()));
     Ok(all)
 }
 

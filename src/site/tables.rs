@@ -1,5 +1,7 @@
 //! The tracked tables of this database, as [`gundb_site::cutting`] reads and changes them.
 //!
+//! Must hold: a cut of a scope carries the rows of all tables of its group, also of those that this site lacks.
+//!
 //! Unsafe: the stream's table.
 
 use super::{Site, table_of};
@@ -12,24 +14,23 @@ use crate::pg::{advisory, spi};
 use crate::settings;
 use crate::tracking::closed::HeldHistory;
 use crate::tracking::column::is_crdt;
+use crate::tracking::declarations::Declarations;
 use crate::tracking::events::Appender;
-use crate::tracking::forget::tracked_by;
 use crate::tracking::histories::{Histories, change, incomplete, with_histories};
-use crate::tracking::table::{self, Tracked};
-use crate::tracking::{blank, merge};
+use crate::tracking::table::Tracked;
+use crate::tracking::{blank, merge, part};
 use crate::view::build::clock_of;
 use crate::view::check_cursor::KeyCursor;
 use crate::view::contexts::Contexts;
 use crate::view::online_build::with_stream;
 use core::ops::Deref;
 use gundb_core::forget::NewEvent;
-use gundb_core::retention::{Blocker, Settings};
-use gundb_core::tracked::{CARRIED, Change, Cut};
+use gundb_core::retention::{Blocker, Settings, covers};
+use gundb_core::tracked::{CARRIED, Change, Cut, FirstValues};
 use gundb_core::{Clock, Dot, Hlc, SiteId, StreamId};
 use gundb_site::cutting::{self, CutFor, KeyChanges, Postponed, Rewrite, Tables};
 use pgrx::pg_sys::{self, Oid};
-use std::collections::BTreeSet;
-use std::rc::Rc;
+use std::collections::{BTreeMap, BTreeSet};
 
 impl From<Postponed> for Failure {
     fn from(_: Postponed) -> Failure {
@@ -37,33 +38,69 @@ impl From<Postponed> for Failure {
     }
 }
 
-/// Lets a history follow its last cut at once. Fails if it has to wait for one.
+/// Lets a history follow its last cut at once, and so the scopes of its table that need one. Fails if any has to wait.
 pub fn follow_cut(history: Oid) -> Result<()> {
     let stream = with_stream(history, |_, stream| Ok(stream.name.clone()))?;
     if !catalog::retains()? {
         return Ok(());
     }
-    cutting::follow_now(&mut Site, &stream)?;
-    if cutting::awaits_cut(&Site, &stream)? { Err(incomplete(&stream).into()) } else { Ok(()) }
+    let mut streams =
+        Vec::from_iter(spi::with_latest_snapshot(catalog::awaiting_cuts)?.into_iter().map(|it| it.0.name));
+    if !streams.is_empty() {
+        let group = gundb_site::retention::subject(&Site, &stream)?;
+        streams.retain(|scope| covers(&group, scope));
+    }
+    streams.iter().chain([&stream]).try_for_each(|stream| {
+        cutting::follow_now(&mut Site, stream)?;
+        if cutting::awaits_cut(&Site, stream)? { Err(incomplete(stream).into()) } else { Ok(()) }
+    })
 }
 
 /// Returns the cut up to which a table's events may be dropped, if an open clash after it needs the later ones. A
 /// keeper lists the clash by itself.
 pub fn cut_before_clashes(stream: &str) -> Result<Option<Option<Cut>>> {
-    let Some(tracked) = tracked_by(stream)? else { return Ok(None) };
     if Settings::read(&Database::of_definitions()?)?.of(stream).keeper.is_some() {
         return Ok(None);
     }
-    with_histories(&tracked, Visibility::Snapshot, |histories| HeldHistory::of(histories)?.cut_before_clashes())
+    let mut cuts = Vec::new();
+    for part in part::all_in(stream)? {
+        let is_settled = |all: Vec<_>| part.id().scope.is_some_and(|scope| !all.contains(&scope));
+        if !catalog::contested_streams(part.table)?.is_some_and(is_settled) {
+            cuts.extend(with_histories(&part, Visibility::Snapshot, |all| HeldHistory::of(all)?.cut_before_clashes())?);
+        }
+    }
+    Ok(cuts.into_iter().min_by_key(|cut| cut.as_ref().map(Cut::rank)))
 }
 
 fn history(stream: &str) -> Result<Oid> {
     Ok(table_of(StreamId::of_name(stream))?.table)
 }
 
-/// Returns a table that was tracked a moment ago.
-fn tracked(stream: &str) -> Result<Rc<Tracked>> {
-    tracked_by(stream)?.ok_or_else(|| Postponed.into())
+/// Returns any part in a stream that had one a moment ago.
+fn tracked(stream: &str) -> Result<Tracked> {
+    let mut parts = part::tables_in(stream)?.into_iter().filter_map(|table| part::find(table, stream).transpose());
+    parts.next().unwrap_or_else(|| Err(Postponed.into()))
+}
+
+/// Returns the parts in a stream whose rows follow its events. A table has such rows once it has joined.
+fn joined_parts(stream: &str) -> Result<Vec<Tracked>> {
+    let joined = |part: Tracked| Ok(blank::awaited_site(&part)?.is_none().then_some(part));
+    part::all_in(stream)?.into_iter().map(joined).filter_map(Result::transpose).collect()
+}
+
+/// Returns the tables of a scope's group that this site does not track, by their own streams.
+fn lacking_tables(stream: &str, parts: &[Tracked]) -> Result<Vec<(String, Declarations)>> {
+    let declared = |own: String| {
+        let mut declarations = Declarations::read(&own)?;
+        let earliest = declarations.origins().next();
+        declarations.origin = declarations.origin.or(earliest);
+        Ok((own, declarations))
+    };
+    catalog::scoped_in(stream)?
+        .into_iter()
+        .filter(|own| parts.iter().all(|it| it.stream != *own))
+        .map(declared)
+        .collect()
 }
 
 fn row_of(purpose: CutFor) -> catalog::CutFor {
@@ -74,10 +111,43 @@ fn row_of(purpose: CutFor) -> catalog::CutFor {
     }
 }
 
-fn key_changes<'a>(histories: &'a Histories, key: String, mut changes: Vec<Change>) -> KeyChanges<'a, Contexts> {
-    changes.retain(|change| !histories.is_apart(&change.mark.site));
-    let (crdts, first_values) = (&histories.tracked.crdts, &histories.tracked.first_values);
-    KeyChanges { key, changes, crdts, first_values, causality: &histories.contexts }
+/// The rules by which the tables of a stream fold their keys.
+struct Rules {
+    parts: Vec<Tracked>,
+    /// The columns that merge and the first values of the [`lacking_tables`], as the sites have declared them.
+    lacking: BTreeMap<String, (Vec<String>, FirstValues, Declarations)>,
+}
+
+impl Rules {
+    fn read(stream: &str) -> Result<Rules> {
+        let parts = part::all_in(stream)?;
+        let rules = |(own, declarations): (String, Declarations)| {
+            let layouts = declarations.shared_layouts();
+            let types = layouts.current().into_values().flat_map(|layout| &layout.types);
+            let crdts = types.filter(|(_, kind)| is_crdt(kind)).map(|(property, _)| property.clone()).collect();
+            let first_values = layouts.first_values(&declarations.definers);
+            (own, (crdts, first_values, declarations))
+        };
+        Ok(Rules { lacking: lacking_tables(stream, &parts)?.into_iter().map(rules).collect(), parts })
+    }
+
+    /// Gives the changes of a key its table's rules. None of them counts if the key is no table's.
+    fn apply<'a>(
+        &'a self,
+        histories: &'a Histories,
+        key: String,
+        mut changes: Vec<Change>,
+    ) -> KeyChanges<'a, Contexts> {
+        let of = |part: &'a Tracked| (&part.crdts, &part.first_values, &part.declarations);
+        let lacking = || self.lacking.get(key.split_once('/')?.0).map(|(crdts, first, all)| (crdts, first, all));
+        let rules = self.parts.iter().find(|part| part.without_prefix(&key).is_some()).map(of).or_else(lacking);
+        let (crdts, first_values, declarations) = rules.unwrap_or(of(histories.tracked));
+        changes.retain(|change| match histories.tracked.scoping() {
+            Some(_) => rules.is_some() && !declarations.is_apart(&change.mark.site),
+            None => !histories.is_apart(&change.mark.site),
+        });
+        KeyChanges { key, changes, crdts, first_values, causality: &histories.contexts }
+    }
 }
 
 impl Tables for Site {
@@ -96,7 +166,7 @@ impl Tables for Site {
     }
 
     fn tracks(&self, stream: &str) -> Result<bool> {
-        Ok(tracked_by(stream)?.is_some())
+        Ok(!part::all_in(stream)?.is_empty())
     }
 
     fn has_events_to_hide(&self, stream: &str) -> Result<bool> {
@@ -104,23 +174,36 @@ impl Tables for Site {
     }
 
     fn layout_obstacle(&self, stream: &str, is_gone: impl Fn(SiteId) -> Result<bool>) -> Result<Option<Blocker>> {
-        let tracked = tracked(stream)?;
-        let declarations = &tracked.declarations;
-        let apart = declarations.sites_apart().map(&is_gone).collect::<Result<Vec<_>>>()?;
-        if declarations.origin.is_none() || apart.contains(&false) {
-            let reason = "the sites do not all share one table yet".to_owned();
-            return Ok(Some(Blocker::Cutting(reason, "See the check tables.")));
+        let parts = part::all_in(stream)?;
+        for (own, declarations) in lacking_tables(stream, &parts)? {
+            // No definition tells that a site has dropped a table, so a person has to.
+            let is_given_up = catalog::current_streams()?.by_id(StreamId::of_name(&own)).is_none();
+            for site in declarations.layouts_of_others(declarations.origin)?.into_keys() {
+                if !is_given_up && !is_gone(site)? {
+                    let remedy =
+                        "Track that table here. If all sites have dropped it, call gundb.drop_stream with its name.";
+                    return Ok(Some(Blocker::Cutting(format!("this site does not track table \"{own}\""), remedy)));
+                }
+            }
         }
-        let excluded = declarations.choices().exclude;
-        let differs = |(property, kind): &(&String, &String)| {
-            is_crdt(kind) != tracked.crdts.contains(property) && !excluded.contains(property)
-        };
-        for (site, layout) in declarations.shared_layouts().current() {
-            if let Some((property, _)) = layout.types.iter().find(differs)
-                && !is_gone(site)?
-            {
-                let reason = format!("column \"{property}\" has CRDT values at only some sites");
-                return Ok(Some(Blocker::Cutting(reason, "Run the migration of that column where it is missing.")));
+        for tracked in parts {
+            let declarations = &tracked.declarations;
+            let apart = declarations.sites_apart().map(&is_gone).collect::<Result<Vec<_>>>()?;
+            if declarations.origin.is_none() || apart.contains(&false) {
+                let reason = "the sites do not all share one table yet".to_owned();
+                return Ok(Some(Blocker::Cutting(reason, "See the check tables.")));
+            }
+            let excluded = declarations.choices().exclude;
+            let differs = |(property, kind): &(&String, &String)| {
+                is_crdt(kind) != tracked.crdts.contains(property) && !excluded.contains(property)
+            };
+            for (site, layout) in declarations.shared_layouts().current() {
+                if let Some((property, _)) = layout.types.iter().find(differs)
+                    && !is_gone(site)?
+                {
+                    let reason = format!("column \"{property}\" has CRDT values at only some sites");
+                    return Ok(Some(Blocker::Cutting(reason, "Run the migration of that column where it is missing.")));
+                }
             }
         }
         Ok(None)
@@ -134,6 +217,7 @@ impl Tables for Site {
         mut found: impl FnMut(KeyChanges<'_, Contexts>),
     ) -> Result<bool> {
         let tracked = tracked(stream)?;
+        let rules = Rules::read(stream)?;
         let step = |histories: &Histories| {
             let open = clock_of(histories.stream, Visibility::Snapshot)?.difference(skipped);
             let first = |head: Dot| Dot { seq: skipped.get(head.site, head.stream, head.lane) + 1, ..head };
@@ -146,7 +230,7 @@ impl Tables for Site {
             let keys =
                 with_stream(histories.stream.table, |relation, _| unsafe { cursor.next(relation, index, read) })?;
             for (key, changes) in keys {
-                found(key_changes(histories, key, changes.into_iter().flatten().collect()));
+                found(rules.apply(histories, key, changes.into_iter().flatten().collect()));
             }
             Ok(cursor.is_done)
         };
@@ -160,7 +244,8 @@ impl Tables for Site {
         since: &Clock,
         mut found: impl FnMut(KeyChanges<'_, Contexts>),
     ) -> Result<()> {
-        with_histories(&*tracked(stream)?, Visibility::Latest, |histories| {
+        let rules = Rules::read(stream)?;
+        with_histories(&tracked(stream)?, Visibility::Latest, |histories| {
             let index = histories.stream.primary_key;
             for Dot { site, stream, lane, .. } in
                 clock_of(histories.stream, Visibility::Latest)?.difference(since).iter()
@@ -175,7 +260,7 @@ impl Tables for Site {
             }
             for key in keys {
                 let changes = histories.changes(&key)?;
-                found(key_changes(histories, key, changes));
+                found(rules.apply(histories, key, changes));
             }
             Ok(())
         })
@@ -199,7 +284,7 @@ impl Tables for Site {
 
     fn append_carried(&mut self, stream: &str, rows: Vec<NewEvent>) -> Result<()> {
         let tracked = tracked(stream)?;
-        spi::as_table_owner(tracked.table, || {
+        spi::as_table_owner(if tracked.scoping().is_some() { history(stream)? } else { tracked.table }, || {
             let mut appender = Appender::open(&tracked)?;
             for NewEvent { id, key, data, meta, .. } in rows {
                 let event = RowEvent::new(CARRIED, key.unwrap_or_default(), data);
@@ -213,22 +298,24 @@ impl Tables for Site {
         catalog::set_cut(StreamId::of_name(stream), row_of(purpose), cut)
     }
 
-    /// A table has such rows once it has joined.
     fn lock_rows(&mut self, stream: &str) -> Result<bool> {
         catalog::lock(history(stream)?, pg_sys::RowExclusiveLock)?;
-        let Some(table) = table::of_stream(stream)? else { return Ok(false) };
-        catalog::lock(table, pg_sys::RowExclusiveLock)?;
-        advisory::lock_rows(table, pg_sys::ExclusiveLock)?;
-        let Some(tracked) = table::find(table)? else { return Ok(false) };
-        Ok(blank::awaited_site(&tracked)?.is_none())
+        for table in part::tables_in(stream)? {
+            catalog::lock(table, pg_sys::RowExclusiveLock)?;
+            advisory::lock_rows(table, pg_sys::ExclusiveLock)?;
+        }
+        Ok(!joined_parts(stream)?.is_empty())
     }
 
     fn change_cut(&mut self, stream: &str, cut: &Cut, rows: Rewrite) -> Result<()> {
-        let tracked = tracked(stream)?;
+        let parts = joined_parts(stream)?;
         self.store_cut(stream, CutFor::Rows, Some(cut))?;
         match rows {
-            Rewrite::All => merge::rewrite_all(&tracked, None),
-            Rewrite::Keys(keys) => merge::refresh(stream, keys, None),
+            Rewrite::All => parts.iter().try_for_each(|part| merge::rewrite_all(part, None)),
+            Rewrite::Keys(keys) => {
+                let has_row = |key: &String| parts.iter().any(|part| part.without_prefix(key).is_some());
+                merge::refresh(stream, keys.into_iter().filter(has_row), None)
+            }
         }
     }
 }

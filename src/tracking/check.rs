@@ -84,6 +84,9 @@ pub fn step(tracked: &Tracked, cursor: &mut Cursor, scope: Scope, found: &mut Ve
 
 /// Adds the next keys of a scope to its digests. Returns true if there are more.
 pub fn digest_step(parts: &[Tracked], cursor: &mut Cursor, tally: &mut Tally) -> Result<bool> {
+    if parts.first().map_or(Ok(false), awaits_cut)? {
+        return Ok(false);
+    }
     let digested = |part: &Tracked, row: &ExpectedRow| {
         let text = || serde_json::json!(alike_everywhere(part, row)).to_string();
         parts.iter().map(|other| (other.table == part.table).then(text)).collect()
@@ -91,7 +94,14 @@ pub fn digest_step(parts: &[Tracked], cursor: &mut Cursor, tally: &mut Tally) ->
     cursor.fold_next(parts, Some(tally), digested).map(|_| !cursor.are_keys_done)
 }
 
+fn awaits_cut(part: &Tracked) -> Result<bool> {
+    Ok(part.id().scope.map(catalog::awaited_cut).transpose()?.flatten().is_some())
+}
+
 fn compare(part: &Tracked, expected: Expected, found: &mut Vec<Difference>) -> Result<()> {
+    if awaits_cut(part)? {
+        return Ok(());
+    }
     let late = catalog::late_among(part.id(), expected.iter().map(|(key, _)| key.as_str()))?;
     with_lookup(part, |lookup| {
         for (key, told) in expected.into_iter().filter(|(key, _)| !late.contains(key)) {

@@ -59,7 +59,8 @@ impl<'a> HeldHistory<'a> {
         let Histories { tracked, stream, cut, .. } = self.histories;
         let mut lost = Vec::new();
         if self.base != *cut {
-            for key in catalog::disputed_keys(tracked.id(), stream.table)? {
+            let keys = catalog::disputed_keys(tracked.id(), stream.table)?;
+            for key in keys.into_iter().filter(|key| tracked.without_prefix(key).is_some()) {
                 self.each_hidden(&key, |one| lost.extend([one.other.mark, one.winner.mark]))?;
             }
         }

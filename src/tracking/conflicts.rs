@@ -11,7 +11,7 @@ use crate::sql_function;
 use crate::tracking::capture::write_all;
 use crate::tracking::closed::HeldHistory;
 use crate::tracking::events::Appender;
-use crate::tracking::histories::{Histories, History, contested_parts, each_history, with_histories};
+use crate::tracking::histories::{Histories, History, each_history, with_histories};
 use crate::tracking::overlaps;
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::told::text_for;
@@ -19,6 +19,7 @@ use crate::tracking::unfinished::refuse_unfinished;
 use gundb_core::tracked::{CLOSES, Change, ConflictKind, RowConflict, UPDATED};
 use gundb_core::{Hlc, Json, StreamId};
 use pgrx::pg_sys::{self, Datum, Oid};
+use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
@@ -27,7 +28,7 @@ sql_function! {
     fn gundb_table_conflicts(call) {
         let (tracked, rows) = (readable_table(call)?, call.rows());
         let key = call.text(1).map(|key| tracked.with_prefix(key.to_owned()));
-        each_history(&contested_parts(&tracked)?, Visibility::Snapshot, |histories| {
+        each_history(&parts_to_list(&tracked)?, Visibility::Snapshot, |histories| {
             each_conflict(histories, key.as_deref(), |key, conflict| rows.push(&row(histories, key, conflict)))
         })?;
         Ok(rows.done())
@@ -48,9 +49,33 @@ sql_function! {
         // Meanwhile no further conflict arrives, and no key is forgotten.
         advisory::lock_rows(tracked.table, pg_sys::ShareLock)?;
         let key = call.text(1).map(|key| tracked.with_prefix(key.to_owned()));
-        let close_all = || contested_parts(&tracked)?.iter().map(|part| close(part, key.as_deref())).sum();
+        let close_all = || parts_to_list(&tracked)?.iter().map(|part| close(part, key.as_deref())).sum();
         spi::with_latest_snapshot(close_all).map(ret::int8)
     }
+}
+
+/// Returns the parts of a table that have contested keys, or may have an event that has come again after a cut.
+fn parts_to_list(tracked: &Tracked) -> Result<Vec<Tracked>> {
+    thread_local! {
+        /// The scopes with repeated ids, and the start of the statement that found them. All tables share one search.
+        static REPEATING: RefCell<(pg_sys::TimestampTz, Vec<StreamId>)> = RefCell::default();
+    }
+    tracked.parts_among(|| {
+        // SAFETY: a variable of this process.
+        let statement = unsafe { pg_sys::GetCurrentStatementStartTimestamp() };
+        if REPEATING.with_borrow(|(of, _)| *of != statement) {
+            let streams = catalog::current_streams()?;
+            let mut found = Vec::new();
+            for one in catalog::streams_with_cuts()?.into_iter().filter_map(|id| streams.by_id(id)) {
+                if catalog::group_of(&one.name).is_some() && !catalog::keys_with_repeated_ids(one.table)?.is_empty() {
+                    found.push(one.stream);
+                }
+            }
+            REPEATING.set((statement, found));
+        }
+        let repeating = REPEATING.with_borrow(|(_, found)| found.clone());
+        Ok(catalog::contested_streams(tracked.table)?.map(|contested| [contested, repeating].concat()))
+    })
 }
 
 /// Returns the table of a call's first argument, if the caller may read it and its history.
@@ -97,7 +122,7 @@ fn each_conflict(histories: &Histories, key: Option<&str>, mut found: impl FnMut
         Some(key) => vec![key.to_owned()],
         None => catalog::keys_with_repeated_ids(histories.stream.table)?,
     };
-    for key in with_repeated_ids {
+    for key in with_repeated_ids.into_iter().filter(|key| tracked.without_prefix(key).is_some()) {
         held.whole(&key)?.repeated_across(&held.cuts).iter().for_each(|conflict| found(&key, conflict));
     }
     let mut list = |key: &str, changes| {

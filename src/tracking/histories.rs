@@ -56,8 +56,7 @@ pub fn with_histories<T>(tracked: &Tracked, at: Visibility, f: impl FnOnce(&Hist
         };
         let only_of = tracked.declarations.origin.is_none().then(own_sites).transpose()?;
         let (contexts, open_scan) = (contexts(stream.id), Cell::new(None));
-        let cut =
-            if tracked.scoping().is_some() { None } else { reading(at, || catalog::cut(stream.id, CutFor::Rows))? };
+        let cut = reading(at, || catalog::cut(stream.id, CutFor::Rows))?;
         let histories = Histories { tracked, stream, cut, relation, by_key, at, contexts, only_of, open_scan };
         let value = f(&histories)?;
         histories.check().map(|()| value)
@@ -73,9 +72,12 @@ pub fn each_history(parts: &[Tracked], at: Visibility, mut f: impl FnMut(&Histor
 pub fn parts_with(tracked: &Tracked, key: &str, at: Visibility) -> Result<Vec<Tracked>> {
     let mut found = Vec::new();
     for part in tracked.parts()? {
-        let last = tracked.is_divided().then(|| with_histories(&part, at, |all| all.last_before(key, Hlc::MAX)));
-        let last = last.transpose()?;
-        found.extend((last != Some(None)).then_some((last, part)));
+        if !tracked.is_divided() {
+            return Ok(vec![part]);
+        }
+        // A key may have only its carried row.
+        let last = |all: &Histories| all.first_marks(key, 1)?.pop().map(|_| all.last_before(key, Hlc::MAX)).transpose();
+        found.extend(with_histories(&part, at, last)?.map(|last| (last, part)));
     }
     found.sort_by_key(|(last, _)| *last);
     Ok(found.into_iter().map(|(_, part)| part).collect())
@@ -84,6 +86,12 @@ pub fn parts_with(tracked: &Tracked, key: &str, at: Visibility) -> Result<Vec<Tr
 /// Returns the parts of a table that may have conflicts.
 pub fn contested_parts(tracked: &Tracked) -> Result<Vec<Tracked>> {
     tracked.parts_among(|| catalog::contested_streams(tracked.table))
+}
+
+/// Returns a scope of a table that waits for a cut.
+pub fn incomplete_scope(tracked: &Tracked, at: Visibility) -> Result<Option<String>> {
+    let awaiting = if tracked.is_divided() { reading(at, catalog::awaiting_cuts)? } else { Vec::new() };
+    Ok(awaiting.into_iter().map(|(stream, _)| stream.name).find(|name| tracked.part_in(name).is_some()))
 }
 
 fn reading<T>(at: Visibility, f: impl FnOnce() -> Result<T>) -> Result<T> {

@@ -9,7 +9,7 @@ use crate::state::stream;
 use crate::tracking::begin::Snapshot;
 use crate::tracking::column::Column;
 use crate::tracking::content::{Before, Content, Row};
-use crate::tracking::histories::{Histories, History, each_history, with_histories};
+use crate::tracking::histories::{Histories, History, each_history, incomplete, incomplete_scope, with_histories};
 use crate::tracking::partitions::placement::is_hidden;
 use crate::tracking::rows::{each, with_relation};
 use crate::tracking::scopes::appenders::Appenders;
@@ -27,6 +27,9 @@ pub struct ByRow<'a> {
 }
 
 pub fn by_row<T>(tracked: &Tracked, at: Visibility, f: impl FnOnce(&mut ByRow) -> Result<T>) -> Result<T> {
+    if let Some(scope) = incomplete_scope(tracked, at)? {
+        return Err(incomplete(&scope).into());
+    }
     with_histories(&tracked.with_part(Part::Own), at, |own| {
         own.refuse_incomplete()?;
         f(&mut ByRow { own, content: Content::of(tracked) })

@@ -40,7 +40,7 @@ impl From<Final> for Failure {
 
 /// Fails if one of these events is in the closed history of a table.
 pub fn refuse_final(stream: &str, ids: &[Uuid]) -> Result<()> {
-    if !catalog::retains()? || catalog::tracked_at(stream)?.is_none() {
+    if !catalog::retains()? || !catalog::has_rows(stream)? {
         return Ok(());
     }
     old_stream::refuse_revert(stream, ids)?;

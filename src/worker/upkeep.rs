@@ -11,8 +11,10 @@ use crate::site::Site;
 use crate::state::deferred::DeferredWork;
 use crate::state::shared;
 use crate::worker::chore::chore;
+use gundb_core::StreamId;
 use gundb_site::cutting::{Cutter, Cutting};
 use gundb_site::{Duty, Host, Outcome, Pace, Step};
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 /// Deleting takes at most a fifth of the worker's time.
@@ -27,6 +29,7 @@ pub struct Upkeep {
     duties: gundb_site::Upkeep,
     worker: Worker,
     forget_after_ms: u64,
+    scopes_with_news: BTreeSet<StreamId>,
 }
 
 struct Worker {
@@ -40,11 +43,14 @@ impl Upkeep {
             duties: gundb_site::Upkeep::new(PACE),
             worker: Worker { started: now, cutter: Cutter::default() },
             forget_after_ms: settings::forget_after_ms(),
+            scopes_with_news: BTreeSet::new(),
         }
     }
 
     pub fn news(&mut self, streams: &[String]) {
         self.duties.news(streams);
+        let scopes = streams.iter().filter(|name| catalog::group_of(name).is_some());
+        self.scopes_with_news.extend(scopes.map(|name| StreamId::of_name(name)));
     }
 
     /// Does the work that is due.
@@ -56,6 +62,12 @@ impl Upkeep {
         let is_changed = core::mem::replace(&mut self.forget_after_ms, forget_after_ms) != forget_after_ms;
         if is_changed || mine.deferred(DeferredWork::Orders).may_exist() {
             self.duties.wake(Duty::Orders);
+        }
+        // A scope that is granted later comes without a definition, and its rows wait for its cut.
+        let scopes = core::mem::take(&mut self.scopes_with_news);
+        let awaits_cut = || scopes.iter().try_fold(false, |any, id| Ok(any || catalog::awaited_cut(*id)?.is_some()));
+        if !scopes.is_empty() && chore("look for awaited cuts", awaits_cut)? == Some(true) {
+            self.duties.wake(Duty::Retention);
         }
         self.duties.run_due(&mut self.worker)
     }

@@ -110,7 +110,6 @@ ALTER TABLE sale ALTER shop TYPE text USING upper(shop);
 ALTER TABLE line DROP sale;
 ALTER TABLE line RENAME gundb_scope TO mine;
 SELECT gundb.track_table_with('sale', exclude => '{shop}');
-SELECT gundb.close_history('sale', '1 year');
 SELECT gundb.set_retention('scope/north', '1 year');
 SELECT gundb.define_view('sales', 'SELECT count(*) AS n FROM tracked.sale');
 SELECT gundb.append('scope/north', 'Inserted', key => 'sale/9');

@@ -6,7 +6,7 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 
-use gundb_core::retention::{Cause, Hole, chain_before, next_hole};
+use gundb_core::retention::{Cause, Hole, HoleLimits, chain_before, group_of, next_hole};
 use gundb_core::tracked::CARRIED;
 use gundb_core::{Clock, Dot, Event, Hlc, LaneKey, Seq, StreamId};
 use gundb_trust::signatures::lane_of;
@@ -24,6 +24,8 @@ pub(crate) struct PageHoles<'a, S> {
     /// Events that are held here and are left out.
     skipped: BTreeMap<LaneKey, VecDeque<Range<Seq>>>,
     skippable: BTreeMap<StreamId, Option<Skippable>>,
+    /// The limits of the streams that [`PageHoles::skip_old`] has seen.
+    limits: BTreeMap<StreamId, HoleLimits>,
     found: Vec<Hole>,
 }
 
@@ -45,12 +47,24 @@ impl Skippable {
 
 impl<'a, S: Snapshot> PageHoles<'a, S> {
     pub fn new(snapshot: &'a S, scope: &'a ReplicationSet) -> Self {
-        PageHoles { snapshot, scope, skipped: BTreeMap::new(), skippable: BTreeMap::new(), found: Vec::new() }
+        PageHoles {
+            snapshot,
+            scope,
+            skipped: BTreeMap::new(),
+            skippable: BTreeMap::new(),
+            limits: BTreeMap::new(),
+            found: Vec::new(),
+        }
     }
 
     /// Leaves out the old events of a lane after a seq, if this site is the receiver's keeper.
     pub fn skip_old(&mut self, stream: &str, after: Seq, head: Dot) -> Result<(), S::Error> {
-        let limits = self.scope.holes.as_ref().and_then(|all| all.get(&head.stream));
+        let limits = self
+            .scope
+            .holes
+            .as_ref()
+            .and_then(|all| all.get(&head.stream).or_else(|| all.get(&StreamId::of_name(&group_of(stream)?))));
+        self.limits.extend(limits.map(|limits| (head.stream, *limits)));
         let Some(before) = limits.and_then(|limits| limits.skipped_before) else { return Ok(()) };
         let (snapshot, lane, mut from) = (self.snapshot, lane_of(&head), after + 1);
         let event_from = |seq| match seq <= head.seq {
@@ -101,7 +115,7 @@ impl<'a, S: Snapshot> PageHoles<'a, S> {
         // Without a hole, events were deleted by hand, and the receiver reports a gap.
         let Some(chain) = held.or(chain_before(&stored, previous, &anchor.dot)) else { return Ok(events) };
         let hole = Hole { first: after + 1, anchor: anchor.dot, hlc: anchor.hlc, chain, cause: Cause::Retention };
-        let limits = self.scope.holes.as_ref().map(|all| all.get(&lane.stream));
+        let limits = self.scope.holes.as_ref().map(|all| all.get(&lane.stream).or(self.limits.get(&lane.stream)));
         if limits.is_none_or(|limits| limits.is_some_and(|limits| hole.hlc < limits.taken_before)) {
             self.found.push(hole);
             return Ok(events);

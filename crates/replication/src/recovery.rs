@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use gundb_core::apply::{Verdict, firsts};
 use gundb_core::bundle::SignedBundle;
 use gundb_core::forget::{is_blank, is_shortened};
-use gundb_core::retention::{Window, chain_before};
+use gundb_core::retention::{Window, chain_before, covers};
 use gundb_core::sync::filter::{Filter, Flow};
 use gundb_core::sync::message::{Abridgement, Accept, Hello};
 use gundb_core::{Clock, Dot, Event, SiteId};
@@ -90,8 +90,9 @@ pub(crate) fn shown<S: Store + ?Sized>(store: &S, theirs: &Hello) -> Result<Opti
     names.retain(|stream, name| streams.contains(stream) && flow.matches(name));
     let events = lacking.restrict_to_streams(|stream| names.contains_key(&stream));
     let streams = BTreeSet::from_iter(names.into_values());
-    let with_window = Window::of_hello(theirs).into_iter().map(|Window(setting)| setting.stream);
-    Ok(Some(Shown { events, partial: with_window.filter(|name| streams.contains(name)).collect(), streams }))
+    let windows = Window::of_hello(theirs);
+    let has_window = |name: &&String| windows.iter().any(|Window(setting)| covers(&setting.stream, name));
+    Ok(Some(Shown { events, partial: streams.iter().filter(has_window).cloned().collect(), streams }))
 }
 
 /// The events that are stored from a peer which was told to send those of all sites.

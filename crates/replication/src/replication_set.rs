@@ -43,7 +43,7 @@ pub struct ReplicationSet {
     /// Set if epochs may be sent as differences from stored ones. Lists the runs that need no such base, since an
     /// epoch of theirs was sent in this session.
     pub runs_with_base: Option<BTreeSet<(SiteId, Run)>>,
-    /// The streams in which the receiver takes holes; None if it will never say, and is offered all.
+    /// The streams and groups in which the receiver takes holes; None if it will never say, and is offered all.
     pub holes: Option<BTreeMap<StreamId, HoleLimits>>,
 }
 

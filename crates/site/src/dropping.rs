@@ -9,7 +9,7 @@ use gundb_core::forget::Log;
 use gundb_core::retention::{Gate, Plan, Removal, RetainedLog, Settings, changes_views};
 use gundb_replication::signatures::before_dropping;
 
-use crate::retention::may_drop;
+use crate::retention::{may_drop, with_scopes};
 use crate::{Backend, ViewWindow, kept, orders, versions};
 
 /// Maximum events of one deletion in a stream with kept views, since appends wait for it.
@@ -85,13 +85,15 @@ pub fn delete_some<B: Backend>(site: &mut B, stream: &str, events_max: u64) -> R
 /// Lets the old events of a stream go without the delays of its gate. Returns their number; None if the stream has no
 /// retention. The caller has the lock that deleting takes.
 pub fn approve<B: Backend>(site: &mut B, stream: &str) -> Result<Option<u64>, B::Error> {
-    let (plan, _) = update_gate(site, stream, Gate::approve)?;
-    if plan.gate.is_none() {
-        return Ok(None);
+    let mut events = None;
+    for stream in with_scopes(site, stream)? {
+        let (plan, _) = update_gate(site, &stream, Gate::approve)?;
+        if plan.gate.is_some() {
+            *events.get_or_insert(0) += site.in_snapshot(|| plan.old_events(&*site.log()?, site.now_ms()))?;
+        }
     }
     // The event records the call, and wakes the upkeep.
-    let events = site.in_snapshot(|| plan.old_events(&*site.log()?, site.now_ms()))?;
-    site.define(Gate::approval(stream, events)).map(|()| Some(events))
+    events.map(|events| site.define(Gate::approval(stream, events)).map(|()| events)).transpose()
 }
 
 /// Stores the gate of a stream whose setting has just changed. A new retention begins with a new gate.

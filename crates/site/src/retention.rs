@@ -23,7 +23,7 @@ const NOT_DURABLE_MS: u64 = 2_000;
 /// The retention that the owner wants for a stream.
 #[derive(Debug, Clone)]
 pub struct NewSetting<'a> {
-    /// Name of the stream, which need not have arrived yet.
+    /// Name of the stream, the table or the group, which need not have arrived yet.
     pub stream: &'a str,
     /// Age from which on events are dropped. None keeps all.
     pub keep_ms: Option<u64>,
@@ -33,63 +33,94 @@ pub struct NewSetting<'a> {
     pub shrinks_views: bool,
 }
 
+/// Returns the name under which the retention of a stream is stated: for a table with scopes, that of its group.
+pub fn subject<B: Backend>(site: &B, stream: &str) -> Result<String, B::Error> {
+    Ok(site.in_snapshot(|| retention::group_of_table(&*site.log()?, stream))?.unwrap_or_else(|| stream.to_owned()))
+}
+
+/// Returns a name, and the scopes at this site for which it stands.
+pub fn with_scopes<B: Backend>(site: &B, name: &str) -> Result<Vec<String>, B::Error> {
+    let subject = subject(site, name)?;
+    let held = site.in_snapshot(|| site.log()?.held_streams())?;
+    let scopes = held.into_iter().filter(|stream| stream != name && retention::covers(&subject, stream));
+    Ok([name.to_owned()].into_iter().chain(scopes).collect())
+}
+
 /// Finds the keeper of a stream among the peers and the known sites, and checks the filters of the links to it as far
 /// as they are known. With `is_new_peer`, the name is that of a peer which is about to be configured.
 pub fn find_keeper<B: Backend>(site: &B, stream: &str, name: &str, is_new_peer: bool) -> Result<Keeper, B::Error> {
     let lacks_stream = || Err(RetentionError::KeeperLacksStream(name.to_owned()).into());
+    let mut streams = with_scopes(site, stream)?;
+    if retention::is_group(&subject(site, stream)?) {
+        streams.retain(|scope| scope != stream);
+    }
+    let passes = |filter: &Filter| streams.is_empty() || streams.iter().any(|stream| filter.matches(stream));
     site.in_snapshot(|| {
         let link = site.links()?.into_iter().find(|link| link.name == name);
-        if link.as_ref().is_some_and(|link| !link.push.matches(stream) && !link.pull.matches(stream)) {
+        if link.as_ref().is_some_and(|link| !passes(&link.push) && !passes(&link.pull)) {
             return lacks_stream();
         }
         let keeper = gundb_trust::keeper(&*site.keys()?, name, is_new_peer || link.is_some_and(|link| link.is_peer))?;
         let theirs = keeper.site.map(|keeper| site.filters_of(keeper)).transpose()?.unwrap_or_default();
-        if theirs.is_empty() || theirs.iter().any(|filter| filter.matches(stream)) {
-            Ok(keeper)
-        } else {
-            lacks_stream()
-        }
+        if theirs.is_empty() || theirs.iter().any(passes) { Ok(keeper) } else { lacks_stream() }
     })
 }
 
 /// Fails if [`set`] would. Returns the present setting, and the one to state.
 pub fn check<B: Backend>(site: &B, wanted: NewSetting<'_>) -> Result<(Setting, Setting), B::Error> {
     let NewSetting { stream, keep_ms, keeper, shrinks_views } = wanted;
+    let subject = subject(site, stream)?;
+    let streams = with_scopes(site, &subject)?;
     site.in_snapshot(|| {
         let log = &*site.log()?;
         let settings = Settings::read(log)?;
-        let old = settings.of(stream);
+        let old = settings.of(&subject);
         let new = Setting { keep_ms, keeper, shrinks_views: shrinks_views || old.shrinks_views, ..old.clone() };
         let name_of = |other: SiteId| Ok(site.keys()?.name_of(other)?.unwrap_or_else(|| other.to_string()));
         settings.check(log, &B::members(log)?, &new, name_of)?;
-        if new.keeps_less_than(&old) && !shrinks_views {
-            let views = site.view_names(stream)?;
-            if !views.is_empty() {
-                return Err(RetentionError::Views(views).into());
-            }
+        let mut views = Vec::new();
+        for stream in streams.iter().filter(|stream| new.keeps_less_than(&settings.of(stream)) && !shrinks_views) {
+            views.extend(site.view_names(stream)?);
         }
-        Ok((old, new))
+        if views.is_empty() { Ok((old, new)) } else { Err(RetentionError::Views(views).into()) }
     })
 }
 
 /// Sets or ends the retention of a stream. A call that changes nothing is recorded too: after a restore, peers may
 /// still bring an older setting.
 pub fn set<B: Backend>(site: &mut B, wanted: NewSetting<'_>) -> Result<(), B::Error> {
-    let (old, new) = check(site, wanted)?;
-    if new == old {
+    let before = site.in_snapshot(|| Settings::read(&*site.log()?))?;
+    let named = before.of(wanted.stream);
+    let (_, new) = check(site, wanted)?;
+    if named.stream != new.stream && named.keep_ms.is_some() {
+        // The table has got its scopes since.
+        state(site, &Setting { keep_ms: None, keeper: None, ..named })?;
+    }
+    let mut changed = Vec::from_iter(with_scopes(site, &new.stream)?.iter().map(|stream| before.of(stream)));
+    changed
+        .retain(|old| (old.keep_ms, &old.keeper, old.shrinks_views) != (new.keep_ms, &new.keeper, new.shrinks_views));
+    if changed.is_empty() {
         return site.define(new.event(Uuid::nil()));
     }
     state(site, &new)?;
-    dropping::follow_setting(site, &new.stream, old.keep_ms.is_none())
+    changed.iter().try_for_each(|old| dropping::follow_setting(site, &old.stream, old.keep_ms.is_none()))
 }
 
 /// Gives up the events of a stream that this site lacks and a peer has dropped. Returns the stamp before which events
 /// may be missing; None if no peer has reported any. Fails while another site is about to bring them.
 pub fn accept_gap<B: Backend>(site: &mut B, stream: &str) -> Result<Option<Hlc>, B::Error> {
-    match about_to_fill_gap(site, stream)? {
-        Some(holder) => Err(RetentionError::Obtainable(holder).into()),
-        None => give_up_gap(site, stream, false),
+    let subject = subject(site, stream)?;
+    // A scope may lack even its first event.
+    let (mut streams, holes) = site.in_snapshot(|| Ok((site.log()?.declared_streams()?, site.log()?.holes(None)?)))?;
+    let with_holes = BTreeSet::from_iter(holes.iter().map(|hole| hole.anchor.stream));
+    streams.retain(|it| it != stream && retention::covers(&subject, it) && with_holes.contains(&StreamId::of_name(it)));
+    streams.push(stream.to_owned());
+    for stream in &streams {
+        if let Some(holder) = about_to_fill_gap(site, stream)? {
+            return Err(RetentionError::Obtainable(holder).into());
+        }
     }
+    streams.iter().try_fold(None, |latest: Option<Hlc>, stream| Ok(latest.max(give_up_gap(site, stream, false)?)))
 }
 
 /// Returns the name of a site that holds events of a stream's gap, and may still bring them.
@@ -247,7 +278,7 @@ fn find_work<B: Backend>(site: &B, input: &UpkeepInput, due: &mut Due) -> Result
         return Ok(None);
     }
     let members = B::members(log)?;
-    for setting in settings.own() {
+    for setting in settings.stated_here() {
         let completed = setting.completed(&members, |peer| site_of_peer(&*site.keys()?, peer))?;
         due.definitions.extend(completed.map(|setting| (setting.stream.clone(), setting.event(Uuid::nil()))));
     }

@@ -15,7 +15,7 @@ use crate::state::step::NamedRange;
 use crate::tracking::begin::Snapshot;
 use crate::tracking::capture::write_all;
 use crate::tracking::content::{Content, Row};
-use crate::tracking::histories::{Histories, each_history, with_histories};
+use crate::tracking::histories::{Histories, each_history, incomplete_scope, with_histories};
 use crate::tracking::partitions::hidden;
 use crate::tracking::partitions::placement::{self, Placement};
 use crate::tracking::table::{self, HiddenRange, Part, Tracked};
@@ -133,5 +133,6 @@ pub fn as_of_now(tracked: &Tracked, f: impl FnOnce() -> Result<()>) -> Result<()
 
 /// Returns true if a table's rows are not known, since it waits for a cut.
 pub fn awaits_cut(tracked: &Tracked) -> Result<bool> {
-    with_histories(&tracked.with_part(Part::Own), Visibility::Latest, |own| own.is_incomplete())
+    Ok(incomplete_scope(tracked, Visibility::Latest)?.is_some()
+        || with_histories(&tracked.with_part(Part::Own), Visibility::Latest, |own| own.is_incomplete())?)
 }

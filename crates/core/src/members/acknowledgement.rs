@@ -79,6 +79,9 @@ pub(crate) struct Consent {
     pub closing: Uuid,
     /// False if it has no event of the table.
     pub has_events: bool,
+    /// True for a group, if the member holds only those of its scopes that have consents of their own.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub lists_scopes: bool,
     /// Its own events, which the context may not cover.
     #[serde(with = "as_text", skip_serializing_if = "Clock::is_empty")]
     pub own: Clock,

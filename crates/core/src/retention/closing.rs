@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use uuid::Uuid;
 
+use super::group::{holds_scope, is_group};
 use super::setting::{SLACK_MS, pause_ms, stamp, step_ms};
 use super::{Closing, Cuts, RetainedLog, Settings};
 use crate::fold::REVERTED;
@@ -21,6 +22,7 @@ use crate::{Clock, Dot, Event, Hlc, Json, SiteId, StreamId};
 /// A table whose history is closed, as of now.
 pub struct ClosedHistory<'a> {
     members: &'a Members,
+    stream: String,
     closing: &'a Closing,
     stated: &'a Event,
     pub(super) after_ms: u64,
@@ -33,7 +35,7 @@ impl<'a> ClosedHistory<'a> {
     pub fn of(settings: &'a Settings, members: &'a Members, stream: &str) -> Option<ClosedHistory<'a>> {
         let ((closing, stated), id) = (settings.closing(members, stream)?, StreamId::of_name(stream));
         let held = members.clock().restrict_to_streams(|other| other == id);
-        Some(ClosedHistory { members, closing, stated, after_ms: closing.after_ms?, held })
+        Some(ClosedHistory { members, stream: stream.to_owned(), closing, stated, after_ms: closing.after_ms?, held })
     }
 
     /// Returns the site that makes the cuts.
@@ -48,17 +50,22 @@ impl<'a> ClosedHistory<'a> {
 
     /// Returns the closing to state anew, once the stream has events.
     pub fn completed(&self) -> Option<Closing> {
-        (!self.closing.has_events && !self.held.is_empty())
+        (!self.closing.has_events && !is_group(&self.closing.stream) && !self.held.is_empty())
             .then(|| Closing { has_events: true, ..self.closing.clone() })
     }
 
     /// Returns the consent for a site's next acknowledgement.
     pub(super) fn consent(&self, own: SiteId) -> Consent {
-        let seen = self.members.last_acknowledgement(own).map(|last| last.context.clone()).unwrap_or_default();
+        let written = self.held.of_site(own);
         Consent {
             closing: self.stated.id,
             has_events: !self.held.is_empty(),
-            own: self.held.of_site(own).difference(&seen),
+            lists_scopes: is_group(&self.stream),
+            own: self
+                .members
+                .last_acknowledgement(own)
+                .map(|last| written.difference(&last.context))
+                .unwrap_or(written),
         }
     }
 
@@ -69,7 +76,7 @@ impl<'a> ClosedHistory<'a> {
         else {
             return Ok(None);
         };
-        if last.statement.consents.get(&self.closing.stream).is_none_or(|consent| consent.closing != self.stated.id) {
+        if last.statement.consents.get(&self.stream).is_none_or(|consent| consent.closing != self.stated.id) {
             return Ok(None);
         }
         let (mut stable, run) = (counted.event.hlc, (site, counted.event.dot.lane.run()));
@@ -86,20 +93,26 @@ impl<'a> ClosedHistory<'a> {
 
     /// Returns the members that hold the stream, each with the stamp before which it lets the history be cut.
     fn limits<L: RetainedLog>(&self, log: &L) -> Result<Vec<(Hlc, SiteId)>, L::Error> {
-        let (id, mut limits) = (StreamId::of_name(&self.closing.stream), Vec::new());
+        let (id, mut limits) = (StreamId::of_name(&self.stream), Vec::new());
+        let is_scope = self.stream != self.closing.stream;
         for site in self.members.sites().filter(|site| !self.members.is_gone(*site)) {
+            // Only the closing site needs to be sure. Other sites cannot tell the scopes of a silent member.
+            if is_scope
+                && site != self.site()
+                && !holds_scope(log, self.members, site, &self.stream, id)?.unwrap_or(log.site() == self.site())
+            {
+                continue;
+            }
             let Some(last) = self.members.last_acknowledgement(site).filter(|last| last.has_seen(self.stated)) else {
                 limits.push((Hlc::MIN, site));
                 continue;
             };
-            let (consent, seen) = (
-                last.statement.consents.get(&self.closing.stream),
-                last.context.restrict_to_streams(|other| other == id),
-            );
+            let (consent, seen) =
+                (last.statement.consents.get(&self.stream), last.context.restrict_to_streams(|other| other == id));
             let has_events =
                 consent.map_or_else(|| !seen.is_empty() || !self.held.of_site(site).is_empty(), |one| one.has_events);
             // The events that came before the closing have gone wherever it has, unless a filter stops them.
-            if has_events || !self.closing.has_events {
+            if is_scope || has_events || !self.closing.has_events {
                 let theirs = consent.iter().fold(seen, |seen, consent| seen.join(&consent.own));
                 // The late events of a revoked site may never come here, and are reverted if they do.
                 let theirs = theirs.restrict(|author, _| !self.members.is_revoked(author));
@@ -125,8 +138,7 @@ impl<'a> ClosedHistory<'a> {
         id: Uuid,
     ) -> Result<Option<Cut>, L::Error> {
         let earlier = present.map(|cut| cut.covered.clone()).unwrap_or_default();
-        let (covered, stream) =
-            (self.events_before(log, earlier.clone(), before)?, StreamId::of_name(&self.closing.stream));
+        let (covered, stream) = (self.events_before(log, earlier.clone(), before)?, StreamId::of_name(&self.stream));
         let is_new = covered != earlier && Some(before) > present.map(|cut| cut.before);
         Ok(is_new.then(|| Cut { id, stream, site: self.site(), before, covered, further: Clock::new() }))
     }
@@ -200,7 +212,8 @@ pub fn refuse_final<L: RetainedLog<Error: From<Final>>>(
     ids: &[Uuid],
     now_ms: u64,
 ) -> Result<(), L::Error> {
-    let Some(closings) = Settings::read(log)?.closings.remove(stream) else { return Ok(()) };
+    let settings = Settings::read(log)?;
+    let closings @ [_, ..] = settings.closings_of(stream) else { return Ok(()) };
     // A later closing does not open what an earlier one had closed by then.
     let ends = closings.iter().skip(1).map(|(_, next)| next.hlc.millis()).chain([now_ms]);
     let closed =

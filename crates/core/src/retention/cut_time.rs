@@ -19,9 +19,11 @@ pub struct CutTime {
 impl CutTime {
     /// Reads the note and the table's last closing.
     pub fn read<L: RetainedLog>(log: &L, stream: &str) -> Result<CutTime, L::Error> {
-        let name = format!("cut/{}/{stream}", log.site());
+        let settings = Settings::read(log)?;
+        let stated = settings.closings_of(stream).last();
+        // A group has one note, since a scope may begin years after the closing.
+        let name = format!("cut/{}/{}", log.site(), stated.map_or(stream, |(closing, _)| &closing.stream));
         let noted_ms = log.gate_note(&name)?.and_then(|note| note.parse().ok());
-        let stated = Settings::read(log)?.closings.remove(stream).and_then(|mut all| all.pop());
         Ok(CutTime { name, noted_ms, stated_ms: stated.map_or(0, |(_, event)| event.hlc.millis()) })
     }
 

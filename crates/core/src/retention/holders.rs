@@ -2,18 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use super::setting::stamp;
+use super::setting::{find, stamp};
 use super::{Hole, RetainedLog, Settings, next_hole};
 use crate::members::Members;
-use crate::{Clock, Dot, Hlc, SiteId};
+use crate::{Clock, Dot, Hlc, SiteId, StreamId};
 
 impl Settings {
     /// Returns the stamp before which a site may lack events of a stream.
     fn dropped_before(&self, site: SiteId, stream: &str, now_ms: u64) -> Option<Hlc> {
-        let key = (site, stream.to_owned());
-        let (setting, _) = self.all.get(&key)?;
+        let (setting, _) = self.stated(site, stream)?;
         let old_before = setting.keep_ms.map(|keep_ms| stamp(now_ms.saturating_sub(keep_ms)));
-        old_before.max(setting.gaps_before).max(self.formerly_old.get(&key).copied())
+        old_before.max(setting.gaps_before).max(find(&self.formerly_old, site, stream).copied())
     }
 
     /// Returns the streams in which this site holds events of a clock that another may have dropped.
@@ -25,13 +24,14 @@ impl Settings {
         now_ms: u64,
     ) -> Result<Vec<&str>, L::Error> {
         let mut streams = Vec::new();
-        for ((_, name), (setting, _)) in self.all.iter().filter(|((of, _), _)| *of == site) {
+        let names = self.all.keys().filter(|(of, _)| *of == site).flat_map(|(_, name)| self.with_scopes(name));
+        for name in BTreeSet::from_iter(names) {
             let Some(before) = self.dropped_before(site, name, now_ms) else { continue };
-            let id = setting.stream_id();
+            let id = StreamId::of_name(name);
             let orders = log.orders(id)?;
             for last in clock.restrict_to_streams(|stream| stream == id).iter() {
                 if next_hole(|seq| log.event_from(&Dot { seq, ..last }), (1, last), before, &orders)?.is_some() {
-                    streams.push(name.as_str());
+                    streams.push(name);
                     break;
                 }
             }

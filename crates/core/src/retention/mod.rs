@@ -10,6 +10,7 @@
 //! |---|---|
 //! | `hole` | holes, and where one may be made |
 //! | `setting` | the retention of each site, as events of the system stream |
+//! | `group` | the names that cover all scopes of a group, and the members that hold a scope |
 //! | `window` | the holes that a site takes from its peers |
 //! | `witness` | the acknowledgements on which a site relies, and those that it owes |
 //! | `closing` | the closed history of a table, and the moment up to which it may be cut |
@@ -30,6 +31,7 @@ mod counted_time;
 mod cut_time;
 mod cuts;
 mod gate;
+mod group;
 mod holders;
 mod hole;
 mod kept;
@@ -51,6 +53,7 @@ pub use closing::{ClosedHistory, Final, refuse_final};
 pub use cut_time::CutTime;
 pub use cuts::{Cuts, HISTORY_CUT, cut_to_restore, late_events, late_rows, uncovered};
 pub use gate::{Delay, Gate};
+pub use group::{covers, group_of, group_of_table, is_group};
 pub use hole::{Cause, Hole, chain_before, dropped_by, next_hole, obsolete};
 pub use kept::{KeptContent, KeptState};
 pub use partial::{partial_before, unagreed_views};
@@ -90,6 +93,18 @@ pub trait RetainedLog: Log {
     /// Returns the peers that are to get a stream by the filters of both ends, whether or not they have it.
     fn receivers(&self, _stream: &str) -> Result<BTreeSet<SiteId>, Self::Error> {
         Ok(BTreeSet::new())
+    }
+    /// Returns whether a link of this site sends a stream to another site; None if it knows no link with that site.
+    fn sends(&self, _site: SiteId, _stream: &str) -> Result<Option<bool>, Self::Error> {
+        Ok(None)
+    }
+    /// Returns the names of the streams that have arrived.
+    fn held_streams(&self) -> Result<Vec<String>, Self::Error> {
+        Ok(Vec::new())
+    }
+    /// Returns the names of all streams that any site has declared.
+    fn declared_streams(&self) -> Result<Vec<String>, Self::Error> {
+        self.held_streams()
     }
     /// Returns the orders to forget of a stream, also those that are not carried out yet.
     fn orders(&self, stream: StreamId) -> Result<BTreeSet<Dot>, Self::Error> {

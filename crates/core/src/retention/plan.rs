@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use uuid::Uuid;
 
+use super::group::holds_scope;
 use super::setting::window_at;
 use super::witness::Testimony;
 use super::{
@@ -102,8 +103,7 @@ impl Plan {
             orders: log.orders(id)?,
             holes,
         };
-        if let Some((keep_ms, (_, stated))) = plan.setting.keep_ms.zip(settings.all.get(&(settings.own, stream.into())))
-        {
+        if let Some((keep_ms, (_, stated))) = plan.setting.keep_ms.zip(settings.stated(settings.own, stream)) {
             let mut witnessed_ms = None;
             match settings.problem(log, members, &plan.setting)? {
                 Some(problem) => plan.limits.insert(0, (Blocker::Problem(problem), Clock::new())),
@@ -191,7 +191,8 @@ impl Plan {
         }
         // Events that this site had at its setting have gone wherever the setting has, unless a filter stops them. A
         // peer that is to get them may only have no table for them yet.
-        let receivers = log.receivers(stream)?;
+        let is_scope = settings.is_scope(stream);
+        let receivers = if is_scope { BTreeSet::new() } else { log.receivers(stream)? };
         let lacks_stream = |last: &Acknowledgement| {
             *has_events
                 && !receivers.contains(&last.event.dot.site)
@@ -199,12 +200,19 @@ impl Plan {
                 && last.context.origins().all(|(_, other)| other != id)
                 && self.held.of_site(last.event.dot.site).is_empty()
         };
-        let others = members.sites().filter(|site| *site != settings.own && !members.is_gone(*site));
-        let others = others.map(|site| (site, members.last_acknowledgement(site)));
-        let holders = others.filter(|(_, last)| !last.is_some_and(lacks_stream));
-        let holders = holders
-            .map(|(site, last)| (Blocker::Member(site), last.map(|last| Testimony::of_member(last, &self.held))));
-        Ok(holders.chain(log.unanswered_peers(stream)?.into_iter().map(|name| (Blocker::Peer(name), None))).collect())
+        let mut witnesses = Vec::new();
+        for site in members.sites().filter(|site| *site != settings.own && !members.is_gone(*site)) {
+            let last = members.last_acknowledgement(site);
+            let holds = match is_scope {
+                true => holds_scope(log, members, site, stream, id)? != Some(false),
+                false => !last.is_some_and(lacks_stream),
+            };
+            if holds {
+                witnesses.push((Blocker::Member(site), last.map(|last| Testimony::of_member(last, &self.held))));
+            }
+        }
+        witnesses.extend(log.unanswered_peers(stream)?.into_iter().map(|name| (Blocker::Peer(name), None)));
+        Ok(witnesses)
     }
 
     /// Returns the first seq of a lane after the transactions that stay because the keeper may lack them.

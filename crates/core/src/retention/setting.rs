@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::RetainedLog;
+use super::group::{covers, group_of, group_of_table, is_group};
 use crate::forget::{DAY_MS, Log, NewEvent};
 use crate::members::Members;
 use crate::restamp::duration_text;
@@ -30,7 +31,7 @@ pub const KEEP_MS: std::ops::RangeInclusive<u64> = 1_000..=36_600 * DAY_MS;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Setting {
-    /// Name of the stream.
+    /// Name of the stream, or of a group of scopes.
     pub stream: String,
     /// Age from which on events are dropped; None if all are kept.
     pub keep_ms: Option<u64>,
@@ -53,7 +54,7 @@ pub struct Setting {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Closing {
-    /// Name of the table's stream.
+    /// Name of the table's stream, or of its group of scopes.
     pub stream: String,
     /// Age from which on events are final; None if no more become so.
     pub after_ms: Option<u64>,
@@ -91,6 +92,8 @@ pub enum RetentionError {
     Definitions,
     #[error("no site closes the history of that table")]
     Tracked,
+    #[error("that table has scopes, which were not known when this was set")]
+    Scoped,
     #[error("keep must be between one second and a hundred years")]
     Keep,
     #[error("a site cannot be its own keeper")]
@@ -123,6 +126,7 @@ impl RetentionError {
                  come, the gap can be accepted after three days.",
             ),
             Self::Tracked => Some("Call gundb.close_history at one site that tracks the table."),
+            Self::Scoped => Some("Set the table's retention again. It then covers all tables of its group."),
             Self::KeeperLacksStream(_) => Some("Let the filters at both ends pass the stream, or name another keeper."),
             Self::KeeperGone(_) | Self::EachOther(_) | Self::Itself => Some("Name another keeper."),
             _ => None,
@@ -165,6 +169,16 @@ impl Setting {
     /// Returns true if views show less with this setting than with the other.
     pub fn keeps_less_than(&self, other: &Setting) -> bool {
         self.keep_ms.unwrap_or(u64::MAX) < other.keep_ms.unwrap_or(u64::MAX)
+    }
+
+    /// Returns the setting of a scope after one of its group. The gaps stay the scope's own.
+    fn after(&self, group: &Setting) -> Setting {
+        Setting {
+            stream: self.stream.clone(),
+            gaps_before: self.gaps_before,
+            joined_at: self.joined_at,
+            ..group.clone()
+        }
     }
 
     pub(super) fn is_kept_by(&self, site: SiteId) -> bool {
@@ -215,7 +229,16 @@ pub(super) fn stamp(ms: u64) -> Hlc {
 
 /// Returns true if any site has made a stream the history of a table.
 pub fn is_tracked<L: Log>(log: &L, stream: &str) -> Result<bool, L::Error> {
-    Ok(log.events_of_key(system_stream(), stream, usize::MAX)?.iter().any(|event| event.kind == TABLE_TRACKED))
+    if log.events_of_key(system_stream(), stream, usize::MAX)?.iter().any(|event| event.kind == TABLE_TRACKED) {
+        return Ok(true);
+    }
+    // A scope that a device has begun has no such definition.
+    let Some(group) = group_of(stream) else { return Ok(false) };
+    let closes_group = |event: &Event| {
+        event.kind == HISTORY_CLOSED
+            && serde_json::from_str::<Closing>(&event.data).is_ok_and(|one| one.stream == group)
+    };
+    Ok(log.events_of_key(system_stream(), KEY, usize::MAX)?.iter().any(closes_group))
 }
 
 /// The last setting of each site for each stream.
@@ -227,6 +250,10 @@ pub struct Settings {
     pub(super) formerly_old: BTreeMap<(SiteId, String), Hlc>,
     /// The closings that count, by stream and in total order.
     pub(super) closings: BTreeMap<String, Vec<(Closing, Event)>>,
+    /// This site's settings for the scopes that it holds, as far as they follow from those of their groups.
+    inherited: Vec<Setting>,
+    /// The streams that have arrived, if any group is named.
+    held: Vec<String>,
 }
 
 impl Settings {
@@ -251,17 +278,60 @@ impl Settings {
         };
         let mut all = BTreeMap::<_, (Setting, Event)>::new();
         let mut formerly_old = BTreeMap::new();
-        for (key, new) in events.into_iter().filter_map(entry) {
-            if let Some(keep_ms) = all.get(&key).and_then(|(former, _)| former.keep_ms) {
-                let before = formerly_old.entry(key.clone()).or_insert(Hlc::MIN);
-                *before = stamp(new.1.hlc.millis().saturating_sub(keep_ms)).max(*before);
-            }
-            // A repeated call needs no new acknowledgements, or a program that makes it at each start would never drop.
-            if all.get(&key).is_none_or(|(setting, _)| *setting != new.0) {
-                all.insert(key, new);
+        for ((site, name), (setting, event)) in events.into_iter().filter_map(entry) {
+            let of_site = all.range((site, String::new())..).take_while(|((of, _), _)| *of == site && is_group(&name));
+            let scopes = of_site.filter(|((_, stream), _)| *stream != name && covers(&name, stream));
+            let scopes = Vec::from_iter(scopes.map(|(_, (scope, _))| scope.after(&setting)));
+            for new in scopes.into_iter().chain([setting]) {
+                let key = (site, new.stream.clone());
+                if let Some(keep_ms) = find(&all, site, &new.stream).and_then(|(former, _)| former.keep_ms) {
+                    let before = stamp(event.hlc.millis().saturating_sub(keep_ms));
+                    let before = find(&formerly_old, site, &new.stream).map_or(before, |it: &Hlc| before.max(*it));
+                    formerly_old.insert(key.clone(), before);
+                }
+                // A repeated call needs no new acknowledgements, or a program that makes it at each start would never
+                // drop.
+                if all.get(&key).is_none_or(|(setting, _)| *setting != new) {
+                    all.insert(key, (new, event.clone()));
+                }
             }
         }
-        Ok(Settings { own: log.site(), all, formerly_old, closings })
+        let has_groups = closings.keys().chain(all.keys().map(|(_, name)| name)).any(|name| is_group(name));
+        let held = if has_groups { log.held_streams()? } else { Vec::new() };
+        let mut settings = Settings { own: log.site(), all, formerly_old, closings, inherited: Vec::new(), held };
+        settings.inherited = settings.inherited_by(&settings.held);
+        Ok(settings)
+    }
+
+    /// Returns this site's settings for those of these streams that have only their group's.
+    pub(super) fn inherited_by(&self, streams: &[String]) -> Vec<Setting> {
+        let inherit = |stream: &String| {
+            let (group, _) = self.stated(self.own, stream).filter(|(setting, _)| setting.stream != *stream)?;
+            Some(Setting { stream: stream.clone(), ..group.clone() })
+        };
+        streams.iter().filter_map(inherit).collect()
+    }
+
+    /// Returns a site's setting for a stream, or else for the stream's group, with its event.
+    pub(super) fn stated(&self, site: SiteId, stream: &str) -> Option<&(Setting, Event)> {
+        find(&self.all, site, stream)
+    }
+
+    /// Returns a name, and if it is a group's, the scopes that this site holds.
+    pub(super) fn with_scopes<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
+        let held = if is_group(name) { self.held.as_slice() } else { &[] };
+        [name].into_iter().chain(held.iter().map(String::as_str).filter(move |stream| covers(name, stream)))
+    }
+
+    /// Returns the closings of a stream's group, or else its own, in total order.
+    pub(super) fn closings_of(&self, stream: &str) -> &[(Closing, Event)] {
+        let of_group = group_of(stream).and_then(|group| self.closings.get(&group));
+        of_group.or(self.closings.get(stream)).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns true for a scope of a group whose history is closed, or was.
+    pub(super) fn is_scope(&self, stream: &str) -> bool {
+        self.closings_of(stream).last().is_some_and(|(closing, _)| closing.stream != stream)
     }
 
     /// Returns true if no site has ever set anything.
@@ -269,37 +339,43 @@ impl Settings {
         self.all.is_empty() && self.closings.is_empty()
     }
 
-    /// Returns the streams whose history is closed, or was.
+    /// Returns the streams and groups whose history is closed, or was.
     pub fn closed_streams(&self) -> impl Iterator<Item = &str> {
-        self.closings.keys().map(String::as_str)
+        self.closings.keys().flat_map(|name| self.with_scopes(name))
     }
 
-    /// Returns the streams whose cuts this site makes.
+    /// Returns the streams and groups whose cuts this site makes.
     pub fn closed_here(&self) -> impl Iterator<Item = &str> {
         let last = self.closings.values().filter_map(|all| all.last());
-        last.filter(|(one, stated)| one.after_ms.is_some() && stated.dot.site == self.own).map(|(one, _)| &*one.stream)
+        last.filter(|(one, stated)| one.after_ms.is_some() && stated.dot.site == self.own)
+            .flat_map(|(one, _)| self.with_scopes(&one.stream))
     }
 
     /// Returns the last closing of a stream, with its event, unless it has ended or its author is gone.
     pub fn closing(&self, members: &Members, stream: &str) -> Option<&(Closing, Event)> {
-        let last = self.closings.get(stream)?.last();
+        let last = self.closings_of(stream).last();
         last.filter(|(closing, stated)| closing.after_ms.is_some() && !members.is_gone(stated.dot.site))
     }
 
     /// Returns the settings of this site, also those that have ended a retention.
     pub fn own(&self) -> impl Iterator<Item = &Setting> {
+        self.stated_here().chain(&self.inherited)
+    }
+
+    /// Like [`Settings::own`], without the scopes that have only the setting of their group.
+    pub fn stated_here(&self) -> impl Iterator<Item = &Setting> {
         self.all.iter().filter(|((site, _), _)| *site == self.own).map(|(_, (setting, _))| setting)
     }
 
     /// Returns this site's setting for a stream.
     pub fn of(&self, stream: &str) -> Setting {
-        let keeps_all = || Setting { stream: stream.to_owned(), ..Setting::default() };
-        self.own().find(|setting| setting.stream == stream).cloned().unwrap_or_else(keeps_all)
+        let stated = self.stated(self.own, stream).map(|(setting, _)| setting.clone());
+        Setting { stream: stream.to_owned(), ..stated.unwrap_or_default() }
     }
 
     /// Returns true if a site has never stated that it does without events of a stream.
     pub fn keeps_all(&self, site: SiteId, stream: &str) -> bool {
-        !self.all.contains_key(&(site, stream.to_owned()))
+        self.stated(site, stream).is_none()
     }
 
     /// Returns the members whose keeper this site is for a stream, with their settings.
@@ -309,11 +385,12 @@ impl Settings {
         stream: &'a str,
     ) -> impl Iterator<Item = (SiteId, &'a Setting)> {
         let all = self.all.iter().map(|((site, _), (setting, _))| (*site, setting));
-        all.filter(move |(site, one)| one.stream == stream && one.is_kept_by(self.own) && !members.is_gone(*site))
+        let all = all.filter(move |(_, one)| covers(&one.stream, stream) || covers(stream, &one.stream));
+        all.filter(move |(site, one)| one.is_kept_by(self.own) && !members.is_gone(*site))
     }
 
     /// Checks a setting that this site is about to state.
-    pub fn check<L: Log<Error: From<RetentionError>>>(
+    pub fn check<L: RetainedLog<Error: From<RetentionError>>>(
         &self,
         log: &L,
         members: &Members,
@@ -330,20 +407,24 @@ impl Settings {
     }
 
     /// Returns the reason why this site may drop nothing with a setting.
-    pub(super) fn problem<L: Log>(
+    pub(super) fn problem<L: RetainedLog>(
         &self,
         log: &L,
         members: &Members,
         setting: &Setting,
     ) -> Result<Option<RetentionError>, L::Error> {
+        let needs_closing = || match group_of(&setting.stream) {
+            Some(group) if group == setting.stream => Ok(log.held_streams()?.iter().any(|name| covers(&group, name))),
+            Some(group) if self.of(&group).keep_ms.is_some() => Ok(true),
+            _ => is_tracked(log, &setting.stream),
+        };
         Ok(Some(match (setting.keep_ms, setting.keeper.clone()) {
             _ if is_permanent(StreamId::of_name(&setting.stream)) => RetentionError::Definitions,
             (None, None) => return Ok(None),
             (keep_ms, _) if !keep_ms.is_some_and(|ms| KEEP_MS.contains(&ms)) => RetentionError::Keep,
-            _ if self.closing(members, &setting.stream).is_none() && is_tracked(log, &setting.stream)? => {
-                RetentionError::Tracked
-            }
-            (_, Some(Keeper { name, site: Some(site) })) => match self.all.get(&(site, setting.stream.clone())) {
+            _ if group_of_table(log, &setting.stream)?.is_some() => RetentionError::Scoped,
+            _ if self.closing(members, &setting.stream).is_none() && needs_closing()? => RetentionError::Tracked,
+            (_, Some(Keeper { name, site: Some(site) })) => match self.stated(site, &setting.stream) {
                 _ if site == self.own => RetentionError::Itself,
                 _ if members.is_gone(site) => RetentionError::KeeperGone(name),
                 Some((theirs, _)) if theirs.is_kept_by(self.own) => RetentionError::EachOther(name),
@@ -353,4 +434,9 @@ impl Settings {
             _ => return Ok(None),
         }))
     }
+}
+
+/// Returns a site's entry for a stream, or else for the stream's group.
+pub(super) fn find<'a, T>(all: &'a BTreeMap<(SiteId, String), T>, site: SiteId, stream: &str) -> Option<&'a T> {
+    all.get(&(site, stream.to_owned())).or_else(|| all.get(&(site, group_of(stream)?)))
 }

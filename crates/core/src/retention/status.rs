@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::group::{group_of, is_group};
 use super::setting::{overdue_before, stamp};
 use super::{Announcement, ClosedHistory, Gate, Plan, RetainedLog, RetentionError, Settings, Window, next_hole};
 use crate::forget::DAY_MS;
@@ -270,19 +271,24 @@ pub fn finding(
             .advise("Connect a site that still has them. A device brings those of other sites only after a day.")
             .command("To do without them, run", tool.call("accept_gap", "stream accept-gap", stream))
     };
+    let of_group = |stream: &str| retained.get(&group_of(stream).filter(|group| group != stream)?)?.as_ref();
     let held_up = |(stream, blocker): (&String, &Option<Blocker>)| {
         let (blocker, why) = blocker.as_ref().map(|blocker| (blocker, blocker.text(&name_of)))?;
+        let what =
+            if settings.is_scope(stream) || is_group(stream) { stream.clone() } else { format!("table {stream}") };
         let (code, message) = match blocker {
+            // The line of the group stands for its scopes.
+            Blocker::Problem(_) | Blocker::Cutting(..) if of_group(stream) == Some(blocker) => return None,
             Blocker::Gate(announcement) => return Some(announcement.problem(stream, tool)),
-            Blocker::AwaitedCut => (Code::TableIncomplete, format!("The rows of table {stream} are not complete here")),
+            Blocker::AwaitedCut => (Code::TableIncomplete, format!("The rows of {what} are not complete here")),
             Blocker::MemberOfCut(_) | Blocker::Cutting(..) => {
-                (Code::CutHeldUp, format!("Cutting the history of table {stream} is held up"))
+                (Code::CutHeldUp, format!("Cutting the history of {what} is held up"))
             }
             _ => (Code::DroppingHeldUp, format!("Dropping old events of stream {stream} is held up")),
         };
         Some(Problem::warning(code, format!("{message}: {why}.")).about(stream).advise(blocker.advice()))
     };
-    let well = match settings.own().filter(|setting| setting.keep_ms.is_some()).count() as u64 {
+    let well = match settings.own().filter(|one| one.keep_ms.is_some() && !is_group(&one.stream)).count() as u64 {
         0 => "This site drops no events.".to_owned(),
         count => format!("This site drops old events of {}.", quantity(count, "stream")),
     };

@@ -4,6 +4,7 @@
 //! them and no consumer or kept view
 //! would read them. Only its keeper makes holes for it, and only if that has no keeper itself.
 
+use super::group::{covers, group_of, is_group};
 use super::setting::{stamp, window_at};
 use super::{Cause, RetainedLog, Setting, Settings};
 use crate::Hlc;
@@ -29,20 +30,37 @@ impl Window {
     /// Returns the windows of this site.
     pub fn all<L: RetainedLog>(log: &L) -> Result<Vec<Window>, L::Error> {
         let mut windows = Vec::new();
-        for mut setting in Settings::read(log)?.own().cloned() {
-            let is_kept = log.kept_states()?.iter().any(|kept| kept.stream == setting.stream);
+        let settings = Settings::read(log)?;
+        let has_groups = settings.stated_here().any(|one| is_group(&one.stream));
+        // The first events of a scope may follow a hole.
+        let declared = if has_groups { log.declared_streams()? } else { Vec::new() };
+        let kept = if settings.own().next().is_none() { Vec::new() } else { log.kept_states()? };
+        for mut setting in settings.stated_here().cloned().chain(settings.inherited_by(&declared)) {
+            let is_kept = kept.iter().any(|kept| kept.stream == setting.stream);
             if is_kept || !log.consumers(&setting.stream)?.is_empty() {
                 setting.keep_ms = None;
             }
             let matters = setting.keep_ms.is_some() || setting.keeper.is_some() || setting.gaps_before.is_some();
-            windows.extend(matters.then_some(Window(setting)));
+            let is_exception = group_of(&setting.stream).is_some_and(|group| settings.of(&group).keep_ms.is_some());
+            windows.extend((matters || is_exception).then_some(Window(setting)));
         }
         Ok(windows)
     }
 
-    /// Returns the bytes for a hello.
+    /// Returns the bytes for a hello. The window of a group stands for the equal ones of its scopes.
     pub fn encode(windows: &[Window]) -> Vec<u8> {
-        if windows.is_empty() { Vec::new() } else { serde_json::to_vec(windows).unwrap_or_default() }
+        let groups = Vec::from_iter(windows.iter().filter(|Window(one)| is_group(&one.stream)));
+        let is_implied =
+            |window: &Window| groups.iter().any(|group| group.of_scope(&window.0.stream).as_ref() == Some(window));
+        let windows = Vec::from_iter(windows.iter().filter(|window| !is_implied(window)));
+        if windows.is_empty() { Vec::new() } else { serde_json::to_vec(&windows).unwrap_or_default() }
+    }
+
+    /// Returns the window of a stream, if this is the window of its group.
+    pub fn of_scope(&self, stream: &str) -> Option<Window> {
+        let Window(group) = self;
+        (group.stream != stream && covers(&group.stream, stream))
+            .then(|| Window(Setting { stream: stream.to_owned(), ..group.clone() }))
     }
 
     /// Returns the windows that a hello names.
@@ -70,8 +88,8 @@ impl Window {
         let is_keeper =
             keeper.is_some_and(|keeper| keeper.site.map_or(keeper.name == mine.name, |site| site == mine.site));
         // The hole could reach the sender's own keeper, which would then acknowledge events that only the sender holds.
-        let has_keeper =
-            Window::of_hello(mine).iter().any(|Window(own)| own.stream == setting.stream && own.keeper.is_some());
+        let overlaps = |name: &str| covers(name, &setting.stream) || covers(&setting.stream, name);
+        let has_keeper = Window::of_hello(mine).iter().any(|Window(own)| overlaps(&own.stream) && own.keeper.is_some());
         HoleLimits {
             taken_before: self.old_before(now_ms).max(setting.gaps_before).unwrap_or(Hlc::MIN),
             skipped_before: setting

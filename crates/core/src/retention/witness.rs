@@ -24,7 +24,7 @@ pub(super) struct Testimony {
 impl Testimony {
     /// Returns the word of this site's keeper, if it has one that counts.
     pub fn of_keeper(members: &Members, settings: &Settings, stream: &str) -> Option<Testimony> {
-        let (setting, stated) = settings.all.get(&(settings.own, stream.to_owned()))?;
+        let (setting, stated) = settings.stated(settings.own, stream)?;
         let last = members.last_acknowledgement(setting.keeper.as_ref()?.site?).filter(|last| last.has_seen(stated))?;
         let Pledge { from, own } = last.statement.pledges.get(stream)?;
         Some(Testimony { events: last.context.join(own), from: *from, at_ms: last.event.hlc.millis() })
@@ -66,10 +66,12 @@ fn pledges<L: RetainedLog>(
     };
     let known =
         settings.all.values().filter(|(setting, stated)| setting.is_kept_by(settings.own) && last.has_seen(stated));
-    for name in BTreeSet::from_iter(known.map(|(setting, _)| &setting.stream)) {
+    let names = BTreeSet::from_iter(known.map(|(setting, _)| &setting.stream));
+    let dropped = if names.is_empty() { Clock::new() } else { last.context.difference(members.clock()) };
+    for name in names.into_iter().flat_map(|name| settings.with_scopes(name)) {
         let (id, setting) = (StreamId::of_name(name), settings.of(name));
         // Contexts go on covering a stream that was dropped. Since the last one, dropping it has been refused.
-        if last.context.difference(members.clock()).origins().any(|(_, stream)| stream == id) {
+        if dropped.origins().any(|(_, stream)| stream == id) {
             continue;
         }
         let keep_ms = if settings.problem(log, members, &setting)?.is_none() { setting.keep_ms } else { None };
@@ -82,7 +84,7 @@ fn pledges<L: RetainedLog>(
         };
         let from = log.holes(Some(id))?.into_iter().filter(Hole::is_taken).filter_map(lacked_before).max();
         let own = members.clock().of_site(settings.own).restrict_to_streams(|stream| stream == id);
-        pledges.insert(name.clone(), Pledge { from, own: own.difference(&last.context) });
+        pledges.insert(name.to_owned(), Pledge { from, own: own.difference(&last.context) });
     }
     Ok(pledges)
 }
@@ -104,15 +106,16 @@ pub fn acknowledgement_due<L: RetainedLog>(
             && (setting.keeper.is_none() || setting.is_kept_by(settings.own))
         {
             due.extend(last.is_none_or(|last| !last.has_seen(stated)).then_some(0));
-            periods.insert((setting.stream_id(), keep_ms, pause_ms));
+            periods.insert((&setting.stream, keep_ms, pause_ms));
         }
     }
     let terms = |all: &BTreeMap<String, Pledge>| Vec::from_iter(all.iter().map(|(name, one)| (name.clone(), one.from)));
     let present = terms(&pledges(log, members, settings, input.now_ms)?);
     due.extend(last.is_some_and(|last| terms(&last.statement.pledges) != present).then_some(0));
-    for (stream, keep_ms, pause_ms) in periods {
+    for (name, keep_ms, pause_ms) in periods {
+        let streams = BTreeSet::from_iter(settings.with_scopes(name).map(StreamId::of_name));
         let has_news = |last: &Acknowledgement| {
-            let held = members.clock().restrict_to_streams(|other| other == stream);
+            let held = members.clock().restrict_to_streams(|other| streams.contains(&other));
             let (confirmed, since) = (confirmed(last, &held), window_at(last_ms, keep_ms));
             for head in held.iter() {
                 if !confirmed.covers(&head) || log.event(&head)?.is_some_and(|event| event.hlc >= since) {
@@ -124,7 +127,10 @@ pub fn acknowledgement_due<L: RetainedLog>(
         let is_idle = last_ms + pause_ms <= input.now_ms && !last.map_or(Ok(true), has_news)?;
         due.push(if is_idle { input.now_ms } else { last_ms } + pause_ms);
     }
-    for name in settings.closed_streams() {
+    let closed_streams = BTreeSet::from_iter(settings.closed_streams());
+    let is_dropped = |name: &String| settings.is_scope(name) && !closed_streams.contains(name.as_str());
+    due.extend(last.is_some_and(|last| last.statement.consents.keys().any(is_dropped)).then_some(0));
+    for name in closed_streams {
         let Some(closed) = ClosedHistory::of(settings, members, name) else { continue };
         let said = last.and_then(|last| last.statement.consents.get(name)).map(|consent| consent.has_events);
         let limit =

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use gundb_core::retention::{KEEP_MS, RetentionError, keep_text, short_keep_warning};
+use gundb_core::retention::{KEEP_MS, RetentionError, is_group, keep_text, short_keep_warning};
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::{StreamName, quantity};
 use serde_json::json;
@@ -39,7 +39,7 @@ impl Retain {
         let Retain { name, keep: Keep(keep), kept_by, shrink_views } = self;
         let kept_by = keep.and(kept_by);
         let new = NewRetention { stream: name.clone(), keep, kept_by, keeper_is_peer: false, shrink_views };
-        if !open(context)?.set_retention(&new)? && keep.is_some() {
+        if !open(context)?.set_retention(&new)? && keep.is_some() && !is_group(&name) {
             context.note(&format!("stream \"{name}\" does not exist here; the retention applies once it does"));
         }
         keep.into_iter().for_each(|keep| warn_of_short_keep(context, &name, keep));
@@ -132,6 +132,7 @@ pub(super) fn parse_stream_and_keep(text: &str) -> Result<(String, Duration), St
     match stream.parse::<StreamName>() {
         _ if stream == SYSTEM_STREAM => Err(RetentionError::Definitions.to_string()),
         _ if !KEEP_MS.contains(&keep.as_secs().saturating_mul(1_000)) => Err(RetentionError::Keep.to_string()),
+        _ if is_group(stream) => Ok((stream.to_owned(), keep)),
         name => name.map(|_| (stream.to_owned(), keep)).map_err(|why| why.to_string()),
     }
 }

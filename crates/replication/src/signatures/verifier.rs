@@ -12,7 +12,7 @@ use gundb_core::forget::{is_blank, is_shortened};
 use gundb_core::retention::{Cause, Hole};
 use gundb_core::sync::filter::system_stream;
 use gundb_core::sync::message::Accept;
-use gundb_core::{Chain, Clock, Dot, Epoch, EpochRecord, Event, Hlc, SiteId, Transaction};
+use gundb_core::{Chain, Clock, Dot, Epoch, EpochRecord, Event, Hlc, SiteId, StreamName, Transaction};
 use gundb_trust::lost;
 use gundb_trust::signatures::{Author, Gap, are_required, context, lane_of, peer_name};
 
@@ -222,8 +222,11 @@ impl Verifier {
         if told.is_empty() {
             return Ok(Vec::new());
         }
-        let windows = BTreeMap::from_iter(log.own_windows()?.into_iter().map(|window| (window.0.stream_id(), window)));
         let events = BTreeMap::from_iter(passed.iter().flat_map(|one| &one.events).map(|event| (event.dot, event)));
+        let known = log.own_windows()?;
+        let declared = events.values().copied().filter_map(StreamName::declared_by);
+        let of_new = declared.filter_map(|name| known.iter().find_map(|group| group.of_scope(name.as_str())));
+        let windows = BTreeMap::from_iter(of_new.chain(known.clone()).map(|window| (window.0.stream_id(), window)));
         let note = |hole: &Hole| {
             let Dot { site, stream, lane, .. } = hole.anchor;
             let hole = Hole { first: hole.first.max(self.held.get(site, stream, lane) + 1), ..*hole };

@@ -207,6 +207,19 @@ impl RetainedLog for Site {
         gundb_site::retention::receivers(self, self.links()?, stream, |_| Ok(Vec::new()))
     }
 
+    fn sends(&self, _: SiteId, _: &str) -> Result<Option<bool>, Failure> {
+        Ok(None)
+    }
+
+    /// Only groups of scopes need the names, and the simulator has none.
+    fn held_streams(&self) -> Result<Vec<String>, Failure> {
+        Ok(Vec::new())
+    }
+
+    fn declared_streams(&self) -> Result<Vec<String>, Failure> {
+        self.held_streams()
+    }
+
     fn orders(&self, stream: StreamId) -> Result<BTreeSet<Dot>, Failure> {
         Ok(self.select(stream, is_order).iter().map(|order| order.dot).collect())
     }

@@ -110,18 +110,18 @@ fn may_cut<T: Tables>(site: &T, stream: &str) -> Result<bool, T::Error> {
     Ok(settings.closed_here().any(|name| name == stream) && obstacle(site, stream)?.is_none())
 }
 
-/// Runs `read` if this site [may cut](may_cut).
+/// Runs `read` if this site makes the cuts of a table.
 fn if_closing<T: Tables, R>(
     site: &T,
     stream: &str,
     read: impl FnOnce(&T::Log, &ClosedHistory<'_>) -> Result<R, T::Error>,
 ) -> Result<Option<R>, T::Error> {
-    if !may_cut(site, stream)? {
-        return Ok(None);
-    }
     site.in_snapshot(|| {
         let log = &*site.log()?;
         let settings = Settings::read(log)?;
+        if !settings.closed_here().any(|name| name == stream) {
+            return Ok(None);
+        }
         ClosedHistory::of(&settings, &T::members(log)?, stream).map(|closed| read(log, &closed)).transpose()
     })
 }
@@ -142,9 +142,9 @@ fn begin<T: Tables>(site: &mut T, stream: &str, tried: Hlc) -> Result<Cutting, T
     // Acknowledgements keep the stamps of a clock that has been corrected since.
     let due = due.filter(|before| before.millis() <= now_ms + DAY_MS);
     match (site.stored_cut(stream, CutFor::Draft)?.filter(|draft| draft.site == own), due) {
-        (Some(draft), _) => Walk::new(site, stream, draft).map(Cutting::Writing),
-        (None, Some(before)) => draft(site, stream, before, before),
-        (None, None) => Ok(Cutting::idle(tried)),
+        (Some(draft), _) if may_cut(site, stream)? => Walk::new(site, stream, draft).map(Cutting::Writing),
+        (None, Some(before)) if may_cut(site, stream)? => draft(site, stream, before, before),
+        _ => Ok(Cutting::Idle { tried, is_waiting: awaits_cut(site, stream)? }),
     }
 }
 

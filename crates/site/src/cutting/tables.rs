@@ -1,4 +1,5 @@
-//! The interface of a site that has the rows of tracked tables. Each method names a table by its stream.
+//! The interface of a site that has the rows of tracked tables. Each method names a table by its stream. A scope
+//! counts as one table, with the keys of all tables of its group.
 //!
 //! Invariant: no method has a default, as in [`Backend`].
 

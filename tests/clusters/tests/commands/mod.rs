@@ -11,6 +11,7 @@ mod gaining;
 mod kept;
 mod postgres;
 mod retention;
+mod scope_cuts;
 mod scopes;
 mod script;
 mod silence;

@@ -188,6 +188,20 @@ macro_rules! log {
                 })
             }
 
+            fn sends(&self, site: SiteId, stream: &str) -> Result<Option<bool>> {
+                Ok(self.receivers(stream)?.contains(&site).then_some(true))
+            }
+
+            fn held_streams(&self) -> Result<Vec<String>> {
+                let ids = BTreeSet::from_iter(self.cached_clock().origins().map(|(_, stream)| stream));
+                Ok(ids.into_iter().filter_map(|id| self.parts().2.name(id).map(str::to_owned)).collect())
+            }
+
+            fn declared_streams(&self) -> Result<Vec<String>> {
+                let definitions = self.parts().2;
+                Ok(definitions.streams.keys().chain(&definitions.missing).cloned().collect())
+            }
+
             /// An order gets its record in the commit that stores it.
             fn orders(&self, stream: StreamId) -> Result<BTreeSet<Dot>> {
                 let orders = records(self.parts().0, &format!("{}{stream}", meta_keys::ORDERS))?;

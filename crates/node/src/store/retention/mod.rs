@@ -13,7 +13,7 @@ pub(super) mod request;
 use std::collections::BTreeSet;
 
 use gundb_core::forget::Log;
-use gundb_core::retention::{Final, RetentionError, Settings, gaps};
+use gundb_core::retention::{Final, RetentionError, Settings, gaps, is_group};
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::{Clock, Hlc, StreamId, StreamName};
 use gundb_site::retention::{self, NewSetting};
@@ -123,7 +123,9 @@ impl NewRetention {
         if stream == SYSTEM_STREAM {
             return Err(RetentionError::Definitions.into());
         }
-        stream.parse::<StreamName>().map_err(|why| Error::new(Kind::Invalid, why.to_string()))?;
+        if !is_group(stream) {
+            stream.parse::<StreamName>().map_err(|why| Error::new(Kind::Invalid, why.to_string()))?;
+        }
         let keep_ms = self.keep.map(|keep| u64::try_from(keep.as_millis()).unwrap_or(u64::MAX));
         let kept_by = self.kept_by.as_deref().filter(|_| keep_ms.is_some());
         let keeper =

@@ -1,0 +1,62 @@
+//! Groups of scopes. A closing or a retention under the name `GROUP/*` covers each scope, also later ones.
+//!
+//! Invariant: no stream has such a name. So a site of 0.4.0 consents to no cut of a scope, and pledges none.
+
+use super::RetainedLog;
+use crate::members::Members;
+use crate::sync::filter::system_stream;
+use crate::{SiteId, StreamId, StreamName};
+
+/// Returns the name of the group of a stream that could be a scope. A group is its own group.
+pub fn group_of(stream: &str) -> Option<String> {
+    stream.split_once('/').filter(|(_, value)| !value.contains('/')).map(|(group, _)| format!("{group}/*"))
+}
+
+/// Returns true for the name of a group.
+pub fn is_group(name: &str) -> bool {
+    name.strip_suffix("/*").is_some_and(|group| !group.contains('/') && group.parse::<StreamName>().is_ok())
+}
+
+/// Returns true if a name is that of a stream, or of the stream's group.
+pub fn covers(name: &str, stream: &str) -> bool {
+    let value = || stream.strip_prefix(name.strip_suffix("/*")?)?.strip_prefix('/');
+    name == stream || value().is_some_and(|value| !value.contains('/'))
+}
+
+/// Returns the name of a table's group, given its own stream. None if the table has no scopes.
+pub fn group_of_table<L: RetainedLog>(log: &L, stream: &str) -> Result<Option<String>, L::Error> {
+    for event in log.events_of_key(system_stream(), stream, usize::MAX)? {
+        if event.kind == "TableScoped" && (event.dot.site == log.site() || log.is_definer(&event.dot.site)?) {
+            let data = serde_json::from_str::<serde_json::Value>(&event.data).unwrap_or_default();
+            return Ok(data.get("group").and_then(|group| group.as_str()).map(|group| format!("{group}/*")));
+        }
+    }
+    Ok(None)
+}
+
+/// Returns whether a member holds a scope of a closed group, or is to get it from this site. None if nothing tells.
+pub(super) fn holds_scope<L: RetainedLog>(
+    log: &L,
+    members: &Members,
+    site: SiteId,
+    stream: &str,
+    id: StreamId,
+) -> Result<Option<bool>, L::Error> {
+    let last = members.last_acknowledgement(site);
+    let consent = |name: &str| last?.statement.consents.get(name);
+    let of_group = group_of(stream).and_then(|group| consent(&group));
+    let written = members.clock().lanes(site, id);
+    let mut has_events = consent(stream).is_some_and(|consent| consent.has_events);
+    match last {
+        // A context goes on covering a scope that its site has dropped.
+        Some(last) if of_group.is_some_and(|consent| consent.lists_scopes) => {
+            for &(lane, seq) in written {
+                let head = crate::Dot { site, stream: id, lane, seq };
+                has_events = has_events || log.event(&head)?.is_none_or(|event| !last.has_seen(&event));
+            }
+        }
+        Some(last) if last.context.origins().any(|(_, other)| other == id) => has_events = true,
+        _ => has_events |= !written.is_empty(),
+    }
+    Ok(if has_events { Some(true) } else { log.sends(site, stream)?.or(of_group.map(|_| false)) })
+}
