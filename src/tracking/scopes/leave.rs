@@ -33,7 +33,23 @@ pub fn before(name: &str, history: Oid) -> Result<()> {
         let hint = "Let a peer take the scope once more, or take the changes back by gundb.revert.";
         return Err(Error::new(state::WRONG_STATE, message).hint(hint).into());
     }
+    refuse_unsent_orders(name)?;
     parts.iter().try_for_each(merge::remove_all)?;
     catalog::delete_late_rows_in(StreamId::of_name(name))?;
     catalog::delete_contested_in(StreamId::of_name(name))
+}
+
+/// The orders would go with the stream, and other sites would keep the content.
+fn refuse_unsent_orders(name: &str) -> Result<()> {
+    let own = own_sites()?;
+    let peers = catalog::held_by_peers()?;
+    let mut orders = crate::pg::spi::with_latest_snapshot(|| catalog::order_records(None))?;
+    orders.retain(|order| order.dot.stream == StreamId::of_name(name) && own.contains(&order.dot.site));
+    orders.retain(|order| !peers.iter().any(|peer| peer.holds.covers(&order.dot)));
+    if orders.is_empty() || !catalog::has_peered()? {
+        return Ok(());
+    }
+    let orders = quantity(orders.len() as u64, "order");
+    let message = format!("cannot drop \"{name}\", because no peer has {orders} to forget of this site");
+    Err(Error::new(state::WRONG_STATE, message).hint("Let a peer take the scope once more.").into())
 }

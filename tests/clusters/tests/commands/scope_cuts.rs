@@ -161,3 +161,14 @@ async fn table_that_joins_its_group_later_is_cut_with_it() {
     assert_eq!(hub.value("SELECT shop FROM gundb.view_at(NULL::visit, clock => gundb.site_clock())").await, "north");
     shows(hub, "[n:north:41 secret:south:41]", "[n:north secret line:south]").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn scope_stays_until_a_peer_has_its_orders_to_forget() {
+    let firm = Firm::new(SCOPES).await;
+    let north = firm.shop("north", "north").await;
+    cut(&north).await;
+    north.run("SELECT gundb.forget('line', 'n')").await;
+    assert_eq!(north.refusal("SELECT gundb.drop_stream('scope/north')").await, "55000");
+    heal(&north).await;
+    north.run("SELECT gundb.drop_stream('scope/north')").await;
+}
