@@ -70,6 +70,23 @@ pub fn foreign_keys_to(parent: Oid) -> Result<Vec<ForeignKey>> {
     foreign_keys(statement, parent)
 }
 
+/// Returns a reference without a constraint as a foreign key. Each pair has the positions of the child's and the
+/// parent's column, and their operator of equality.
+pub fn as_foreign_key(child: Oid, parent: Oid, pairs: &[(usize, usize, String)]) -> Result<ForeignKey> {
+    let values = pairs.iter().map(|(by, to, equals)| format!("({}, {}, {})", by + 1, to + 1, quote_literal(equals)));
+    let statement = format!(
+        "SELECT c.attrelid, 'parent', c.attrelid, {}, $2, NULL::text, u.child, u.parent, quote_ident(c.attname),
+                quote_ident(p.attname), format_type(p.atttypid, -1), u.equals, u.equals, NULL::oid
+           FROM (VALUES {}) u (child, parent, equals)
+           JOIN pg_attribute c ON c.attrelid = {}::oid AND c.attnum = u.child
+           JOIN pg_attribute p ON p.attrelid = $1 AND p.attnum = u.parent ORDER BY 7",
+        quote_literal(&rows_label(child)?),
+        Vec::from_iter(values).join(", "),
+        child.to_u32()
+    );
+    foreign_keys(&statement, parent)?.pop().ok_or_else(|| internal("a child has no column for its parent"))
+}
+
 /// Returns the key of a table as a foreign key, by which each row refers to itself.
 pub fn key_as_foreign_key(table: Oid) -> Result<ForeignKey> {
     let statement = format!(

@@ -143,7 +143,7 @@ impl Reach {
         }
         let mut queue = VecDeque::from([(root.table, Vec::from_iter(row))]);
         while let Some((table, parents)) = queue.pop_front() {
-            for foreign_key in if parents.is_empty() { Vec::new() } else { catalog::foreign_keys_to(table)? } {
+            for foreign_key in if parents.is_empty() { Vec::new() } else { references_to(table)? } {
                 let claims = Claims::read(log, &foreign_key, untracked::with_history(table)?.as_deref(), &parents)?;
                 queue.push_back((foreign_key.child, self.add_children(log, &foreign_key, &claims)?));
             }
@@ -315,6 +315,24 @@ pub fn stream_table(name: &str) -> Result<StreamTable> {
 /// Returns the table that a stream tracks here, or has tracked.
 pub fn table_of_stream(stream: &str) -> Result<Option<Rc<Tracked>>> {
     untracked::table_of_stream(stream)?.map_or_else(|| tracked_by(stream), untracked::describe)
+}
+
+/// Returns the foreign keys to a table, and the references of children that only declare it as their `parent`.
+pub fn references_to(table: Oid) -> Result<Vec<ForeignKey>> {
+    let mut all = catalog::foreign_keys_to(table)?;
+    let Some(parent) = tracking::table::find(table)?.filter(|it| it.is_divided()) else { return Ok(all) };
+    for child in tracking::scopes::children::of(&parent)? {
+        let by = child.scoping().into_iter().flat_map(|scoping| &scoping.by);
+        let columns = by.map(|(by, to)| child.column(by).zip(parent.column(to))).collect::<Option<Vec<_>>>();
+        let Some(columns) = columns else { continue };
+        let has_columns =
+            |key: &ForeignKey| columns.iter().all(|(by, _)| key.pairs.iter().any(|it| it.child_place == by.place));
+        if !all.iter().any(|key| key.child == child.table && has_columns(key)) {
+            let pairs = columns.iter().map(|(by, to)| Ok((by.place, to.place, catalog::equality_of(to.base.0)?)));
+            all.push(catalog::as_foreign_key(child.table, table, &pairs.collect::<Result<Vec<_>>>()?)?);
+        }
+    }
+    Ok(all)
 }
 
 /// Warns if a key that is to be forgotten may name different rows in several scopes.

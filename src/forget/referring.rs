@@ -7,7 +7,7 @@ use crate::catalog::{self, ForeignKey, StreamTable};
 use crate::error::Result;
 use crate::forget::claims::{Claims, Parent};
 use crate::forget::log::Database;
-use crate::forget::reach::Reparented;
+use crate::forget::reach::{Reparented, references_to};
 use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::spi;
 use crate::tracking::forget::{property_at, readable_key, tracked_by};
@@ -158,7 +158,7 @@ fn add_children(
     tables: &mut Tables,
     reparented: &mut Reparented,
 ) -> Result<()> {
-    let foreign_keys = if keys.is_empty() { Vec::new() } else { catalog::foreign_keys_to(table.table)? };
+    let foreign_keys = if keys.is_empty() { Vec::new() } else { references_to(table.table)? };
     let parents = if foreign_keys.is_empty() { Vec::new() } else { parents(table, keys)? };
     for foreign_key in foreign_keys.iter().filter(|_| !parents.is_empty()) {
         add(foreign_key.child, "", keys, tables, || {
