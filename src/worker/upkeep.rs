@@ -101,6 +101,9 @@ impl Host for Worker {
         let step = |stream: &str, cutting: Cutting| {
             chore(&format!("cut the history of \"{stream}\""), || cutting.step(&mut Site, stream))
         };
+        if histories.len() > 1 {
+            chore("look for cuts of scopes", || self.cutter.skip_idle_scopes(&Site, histories))?;
+        }
         self.cutter.run(histories, || self.started.elapsed(), step)
     }
 }

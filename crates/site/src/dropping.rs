@@ -6,7 +6,8 @@
 
 use gundb_core::Hlc;
 use gundb_core::forget::Log;
-use gundb_core::retention::{Gate, Plan, Removal, RetainedLog, Settings, changes_views};
+use gundb_core::members::Members;
+use gundb_core::retention::{Gate, Plan, Removal, RetainedLog, Setting, Settings, changes_views};
 use gundb_replication::signatures::before_dropping;
 
 use crate::retention::{may_drop, with_scopes};
@@ -29,7 +30,10 @@ pub enum Deleted {
 /// Moves the window if that is due, and rebuilds the views for it. Returns true if they wait for a cut.
 pub fn move_window<B: Backend>(site: &mut B, stream: &str) -> Result<bool, B::Error> {
     kept::resume(site, stream)?;
-    let (plan, stored) = site.in_snapshot(|| plan_and_window(site, &*site.log()?, stream))?;
+    let (plan, stored) = site.in_snapshot(|| {
+        let log = &*site.log()?;
+        plan_and_window(site, log, &B::members(log)?, &Settings::read(log)?, stream)
+    })?;
     let awaits_cut = plan.awaits_cut();
     let window = ViewWindow { since: plan.since, cut: plan.cut };
     if window != stored {
@@ -41,7 +45,9 @@ pub fn move_window<B: Backend>(site: &mut B, stream: &str) -> Result<bool, B::Er
 /// Deletes about `events_max` events before the window.
 pub fn delete_some<B: Backend>(site: &mut B, stream: &str, events_max: u64) -> Result<Deleted, B::Error> {
     site.lock_for_deleting(stream)?;
-    let (plan, stored) = update_gate(site, stream, |_| ())?;
+    let Some((plan, stored)) = update_gates(site, &[stream.to_owned()], |_| ())?.pop() else {
+        return Ok(Deleted::Nothing);
+    };
     let is_table = plan.cut.is_some();
     let has_kept_views = !site.local_views(stream, true)?.is_empty();
     let events_max = if has_kept_views { events_max.min(KEPT_EVENTS_MAX) } else { events_max };
@@ -85,53 +91,78 @@ pub fn delete_some<B: Backend>(site: &mut B, stream: &str, events_max: u64) -> R
 /// Lets the old events of a stream go without the delays of its gate. Returns their number; None if the stream has no
 /// retention. The caller has the lock that deleting takes.
 pub fn approve<B: Backend>(site: &mut B, stream: &str) -> Result<Option<u64>, B::Error> {
+    let streams = with_scopes(site, stream)?;
+    let plans = update_gates(site, &streams, Gate::approve)?;
     let mut events = None;
-    for stream in with_scopes(site, stream)? {
-        let (plan, _) = update_gate(site, &stream, Gate::approve)?;
-        if plan.gate.is_some() {
-            *events.get_or_insert(0) += site.in_snapshot(|| plan.old_events(&*site.log()?, site.now_ms()))?;
-        }
+    for (plan, _) in plans.iter().filter(|(plan, _)| plan.gate.is_some()) {
+        *events.get_or_insert(0) += site.in_snapshot(|| plan.old_events(&*site.log()?, site.now_ms()))?;
     }
     // The event records the call, and wakes the upkeep.
     events.map(|events| site.define(Gate::approval(stream, events)).map(|()| events)).transpose()
 }
 
-/// Stores the gate of a stream whose setting has just changed. A new retention begins with a new gate.
-pub(crate) fn follow_setting<B: Backend>(site: &mut B, stream: &str, is_new: bool) -> Result<(), B::Error> {
-    if is_new {
-        store_gate(site, stream, &Gate::new(site.now_ms()))?;
-    }
-    update_gate(site, stream, |_| ()).map(drop)
-}
-
-/// Brings the stored gate up to date, after a change. Returns the plan with that gate, and the stored window.
-fn update_gate<B: Backend>(
-    site: &mut B,
-    stream: &str,
-    change: impl FnOnce(&mut Gate),
-) -> Result<(Plan, ViewWindow), B::Error> {
-    let (plan, stored) = site.in_snapshot(|| {
-        let log = &*site.log()?;
-        let (mut plan, stored) = plan_and_window(site, log, stream)?;
-        if let Some(gate) = &mut plan.gate {
-            gate.locate(log, site.place()?)?;
-            change(gate);
-        }
-        Ok((plan, stored))
-    })?;
-    plan.gate.iter().filter(|gate| gate.is_changed).try_for_each(|gate| store_gate(site, stream, gate))?;
-    Ok((plan, stored))
-}
-
-fn store_gate<B: Backend>(site: &mut B, stream: &str, gate: &Gate) -> Result<(), B::Error> {
+/// Stores the gates of the streams that had these settings until now. A new retention begins with a new gate.
+pub(crate) fn follow_settings<B: Backend>(site: &mut B, former: &[Setting]) -> Result<(), B::Error> {
     let own = site.in_snapshot(|| Ok(site.log()?.site()))?;
-    site.set_gate_note(&Gate::note_name(own, stream), &gate.note())
+    let new = Gate::new(site.now_ms()).note();
+    for setting in former.iter().filter(|setting| setting.keep_ms.is_none()) {
+        site.set_gate_note(&Gate::note_name(own, &setting.stream), &new)?;
+    }
+    update_gates(site, &Vec::from_iter(former.iter().map(|setting| setting.stream.clone())), |_| ()).map(drop)
+}
+
+/// Brings stored gates up to date, after a change. Returns each plan with its gate, and the stored window.
+fn update_gates<B: Backend>(
+    site: &mut B,
+    streams: &[String],
+    change: impl Fn(&mut Gate),
+) -> Result<Vec<(Plan, ViewWindow)>, B::Error> {
+    let mut notes = Vec::new();
+    let plans = site.in_snapshot(|| {
+        let log = &*site.log()?;
+        let members = B::members(log)?;
+        let settings = Settings::read(log)?;
+        let mut plans = Vec::new();
+        for stream in streams {
+            let (mut plan, stored) = plan_and_window(site, log, &members, &settings, stream)?;
+            if let Some(gate) = &mut plan.gate {
+                gate.locate(log, site.place()?)?;
+                change(gate);
+                notes.extend(gate.is_changed.then(|| (Gate::note_name(log.site(), stream), gate.note())));
+            }
+            plans.push((plan, stored));
+        }
+        Ok(plans)
+    })?;
+    notes.iter().try_for_each(|(name, note)| site.set_gate_note(name, note)).map(|()| plans)
 }
 
 /// Returns the plan of a stream, and its stored window.
-fn plan_and_window<B: Backend>(site: &B, log: &B::Log, stream: &str) -> Result<(Plan, ViewWindow), B::Error> {
-    let plan = Plan::of(log, &B::members(log)?, &Settings::read(log)?, stream, site.now_ms())?;
+fn plan_and_window<B: Backend>(
+    site: &B,
+    log: &B::Log,
+    members: &Members,
+    settings: &Settings,
+    stream: &str,
+) -> Result<(Plan, ViewWindow), B::Error> {
+    let plan = Plan::of(log, members, settings, stream, site.now_ms())?;
     Ok((plan, ViewWindow { since: log.since(stream)?, cut: log.cut(stream)? }))
+}
+
+/// Returns whether [`move_window`] may have work in a stream, and whether [`delete_some`] may.
+pub(crate) fn has_work<B: Backend>(
+    site: &B,
+    log: &B::Log,
+    members: &Members,
+    settings: &Settings,
+    stream: &str,
+) -> Result<(bool, bool), B::Error> {
+    let (plan, stored) = plan_and_window(site, log, members, settings, stream)?;
+    let moves = plan.awaits_cut()
+        || (plan.since, &plan.cut) != (stored.since, &stored.cut)
+        || site.view_windows(stream)?.iter().any(|shown| *shown != stored)
+        || log.kept_states()?.iter().any(|kept| kept.stream == stream);
+    Ok((moves, plan.gate.as_ref().is_some_and(|gate| gate.is_changed) || !plan.removals(log, 1)?.is_empty()))
 }
 
 /// Returns the next removals of events that nobody reads. If the stream has views, also the stamp from which they read.

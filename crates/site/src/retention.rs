@@ -103,7 +103,7 @@ pub fn set<B: Backend>(site: &mut B, wanted: NewSetting<'_>) -> Result<(), B::Er
         return site.define(new.event(Uuid::nil()));
     }
     state(site, &new)?;
-    changed.iter().try_for_each(|old| dropping::follow_setting(site, &old.stream, old.keep_ms.is_none()))
+    dropping::follow_settings(site, &changed)
 }
 
 /// Gives up the events of a stream that this site lacks and a peer has dropped. Returns the stamp before which events
@@ -214,8 +214,10 @@ pub fn receivers<K: Keyring>(
 /// The work that a [`review`] has found.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Review {
-    /// The streams that have a setting.
+    /// The streams that have a setting, except the scopes that need no work.
     pub retained: Vec<String>,
+    /// The scopes among these whose windows stay as they are.
+    pub unmoved: BTreeSet<String>,
     /// The histories of tables that are closed, or were.
     pub histories: Vec<String>,
     /// Time until the next review is due.
@@ -293,8 +295,19 @@ fn find_work<B: Backend>(site: &B, input: &UpkeepInput, due: &mut Due) -> Result
             due_in_ms = Some(NOT_DURABLE_MS);
         }
     }
+    let mut retained = Vec::new();
+    let mut unmoved = BTreeSet::new();
+    for stream in stored(site, settings.own().map(Setting::stream_id).collect())? {
+        // Each step reads all members again, which is too slow for hundreds of scopes.
+        let is_scope = settings.closing(&members, &stream).is_some_and(|(closing, _)| closing.stream != stream);
+        let (moves, deletes) =
+            if is_scope { dropping::has_work(site, log, &members, &settings, &stream)? } else { (true, true) };
+        unmoved.extend((!moves && deletes).then(|| stream.clone()));
+        retained.extend((moves || deletes).then_some(stream));
+    }
     Ok(Some(Review {
-        retained: stored(site, settings.own().map(Setting::stream_id).collect())?,
+        retained,
+        unmoved,
         histories: stored(site, closed)?,
         pause_ms: settings.own().filter_map(Setting::pause_ms).chain(due_in_ms).min(),
     }))

@@ -263,7 +263,9 @@ impl Upkeep {
         let pause = review.pause_ms.map_or(IDLE, Duration::from_millis).max(Timer::PAUSE_MIN);
         let mut pause = pause.min(host.cut(&review.histories)?);
         for stream in review.retained {
-            pause = pause.min(self.pause(host.run(&Step::MoveWindow { stream: stream.clone() })?, RETENTION_RETRY));
+            if !review.unmoved.contains(&stream) {
+                pause = pause.min(self.pause(host.run(&Step::MoveWindow { stream: stream.clone() })?, RETENTION_RETRY));
+            }
             // Streams that are waiting keep their turn.
             if !self.deleting.contains(&stream) {
                 self.deleting.push_back(stream);

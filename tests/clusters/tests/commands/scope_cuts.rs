@@ -92,6 +92,7 @@ async fn further_scope_and_new_sites_begin_at_a_cut() {
     is_cut(hub, "west").await;
     both.run("SELECT gundb.alter_peer('hub', pull => '{*, !*/south}')").await;
     shows(&both, "[n:north:20 w:west:20]", "[n:north w:west]").await;
+    assert_eq!(both.number(r#"SELECT count(*) FROM tracked."scope/west" WHERE type = 'Inserted'"#).await, 0);
 
     // The hub drops one scope's old events, so new sites must do without them.
     hub.run("SELECT gundb.set_retention('scope/west', '1 s')").await;
