@@ -42,6 +42,12 @@ pub fn put_order_record(record: &Record) -> Result<()> {
     write(statement, &args)
 }
 
+/// Returns the ids that these orders name.
+pub fn ids_named_by(stream: StreamId, orders: &BTreeSet<Uuid>) -> Result<Vec<Uuid>> {
+    let statement = "SELECT id FROM gundb.forget_name WHERE stream = $1 AND \"order\" = ANY ($2)";
+    read(statement, &[stream_arg(stream), ids_arg(orders)], |row| uuid(row, 1))
+}
+
 /// Returns each pair of one of these ids and an order that names it.
 pub fn forgotten_names(stream: StreamId, ids: &BTreeSet<Uuid>) -> Result<Vec<(Uuid, Uuid)>> {
     let statement = "SELECT id, \"order\" FROM gundb.forget_name WHERE stream = $1 AND id = ANY ($2)";

@@ -77,6 +77,8 @@ pub unsafe fn with_latest_row<T>(
     f: impl FnOnce(&Row) -> Result<T>,
 ) -> Result<Option<T>> {
     use pg_sys::{LockTupleMode::LockTupleKeyShare, LockWaitPolicy::LockWaitSkip, TM_Result::TM_Ok};
+    // A parent that is moving has locked only its new version.
+    const FLAGS: u8 = pg_sys::TUPLE_LOCK_FLAG_LOCK_UPDATE_IN_PROGRESS as u8;
     catalog::lock(tracked.table, pg_sys::RowShareLock)?;
     // SAFETY: the caller's promise. The slot pins the row's page until the leaf is closed.
     with_relation(tracked.table, |relation| unsafe {
@@ -93,7 +95,7 @@ pub unsafe fn with_latest_row<T>(
             let (slot, command) = (leaf.slot, pg_sys::GetCurrentCommandId(true));
             // Such a lock is granted on a version that another transaction has replaced meanwhile.
             is_found = try_pg(|| {
-                lock(relation, &mut place, now, slot, command, LockTupleKeyShare, LockWaitSkip, 0, &mut failure)
+                lock(relation, &mut place, now, slot, command, LockTupleKeyShare, LockWaitSkip, FLAGS, &mut failure)
                     == TM_Ok
                     && shows(relation, slot, now)
             })?;

@@ -114,7 +114,7 @@ class World:
 
         def has_number() -> bool:
             self.exchange([site])
-            return not site.admin.ask("SELECT 1 FROM gundb.table_problems() WHERE message ~ 'number'")
+            return not site.admin.ask("SELECT 1 FROM gundb.table_problems() WHERE message ~ 'number|written again'")
 
         wait_until(has_number, "a shop has its number")
 

@@ -5,6 +5,7 @@
 use super::RetainedLog;
 use crate::members::Members;
 use crate::sync::filter::system_stream;
+use crate::tracked::TABLE_SCOPED;
 use crate::{SiteId, StreamId, StreamName};
 
 /// Returns the name of the group of a stream that could be a scope. A group is its own group.
@@ -26,7 +27,7 @@ pub fn covers(name: &str, stream: &str) -> bool {
 /// Returns the name of a table's group, given its own stream. None if the table has no scopes.
 pub fn group_of_table<L: RetainedLog>(log: &L, stream: &str) -> Result<Option<String>, L::Error> {
     for event in log.events_of_key(system_stream(), stream, usize::MAX)? {
-        if event.kind == "TableScoped" && (event.dot.site == log.site() || log.is_definer(&event.dot.site)?) {
+        if event.kind == TABLE_SCOPED && (event.dot.site == log.site() || log.is_definer(&event.dot.site)?) {
             let data = serde_json::from_str::<serde_json::Value>(&event.data).unwrap_or_default();
             return Ok(data.get("group").and_then(|group| group.as_str()).map(|group| format!("{group}/*")));
         }

@@ -72,7 +72,9 @@ impl Filter {
             true => !other.patterns().any(excludes) && other.patterns().any(|theirs| [pattern, "*"].contains(&theirs)),
             false => other.matches(pattern),
         };
-        self == other || self.patterns().filter(|pattern| !excludes(pattern)).all(is_covered)
+        let narrows =
+            self.patterns().take(other.len).eq(other.patterns()) && self.patterns().skip(other.len).all(excludes);
+        narrows || self.patterns().filter(|pattern| !excludes(pattern)).all(is_covered)
     }
 
     /// Returns true if the filter matches every scope of a group, also those that do not exist yet.
@@ -278,7 +280,10 @@ mod tests {
     fn own_stream_of_a_table_needs_all_of_its_scopes() {
         let tables = [("sale".to_owned(), "scope".to_owned())];
         let passes = |text: &str| {
-            Filter::parse(&Vec::from_iter(text.split(' '))).unwrap().within_scopes(&tables).unwrap().matches("sale")
+            let filter = Filter::parse(&Vec::from_iter(text.split(' '))).unwrap();
+            let narrowed = filter.within_scopes(&tables).unwrap();
+            assert!(narrowed.is_within(&filter));
+            narrowed.matches("sale")
         };
         for wide in ["*", "sale scope/*", "* !log !prices/*", "* !*/* scope/*"] {
             assert!(passes(wide), "{wide}");

@@ -81,7 +81,10 @@ impl Invite {
         };
         self.expect.map(|within| expect(context, &self.name, Some(within))).transpose()?;
         for warning in warnings {
-            warn(context, &warning, "If that device replaces it, run this command again with --replace.");
+            match warning.contains("is admitted already") {
+                true => warn(context, &warning, "If that device replaces it, run this command again with --replace."),
+                false => context.warn(&warning),
+            }
         }
         if !context.out.is_json() && (self.qr || context.out.is_terminal()) {
             picture(&code).iter().try_for_each(|line| context.out.line(line))?;

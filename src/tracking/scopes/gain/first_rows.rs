@@ -12,26 +12,21 @@ use crate::tracking::content::Row;
 use crate::tracking::conversion::read;
 use crate::tracking::declarations::Gained;
 use crate::tracking::forget::{first_text, values_of_key};
-use crate::tracking::histories::{Histories, with_histories};
+use crate::tracking::histories::with_histories;
 use crate::tracking::scopes::appenders::Appenders;
 use crate::tracking::scopes::children::Family;
+use crate::tracking::scopes::gain::search::{SINCE, Search, first_id};
 use crate::tracking::table::{Part, Tracked};
 use crate::tracking::told::text_for;
 use gundb_core::json::Object;
-use gundb_core::tracked::{Carried, Carry, Cut, INSERTED, WAS, row_id};
-use gundb_core::{Clock, Json, SiteId, StreamId};
+use gundb_core::tracked::{Carried, Carry, Cut, INSERTED, WAS};
+use gundb_core::{Clock, Json, SiteId};
 use uuid::Uuid;
 
-/// Member of the meta of a first row whose key has had earlier rows: the stamp of the insert that began this one.
-pub const SINCE: &str = "gundb.since";
-
-/// Returns the id of the first row with a key of the old stream.
-pub fn id_of(tracked: &Tracked, key: &str) -> Uuid {
-    row_id(StreamId::of_name(&tracked.stream), &format!("/{key}"))
-}
-
-/// Appends the rows that the covered events give. `is_again` skips those that the scopes have had.
-pub fn append(tracked: &Tracked, Gained { covered, at }: &Gained, is_again: bool) -> Result<()> {
+/// Appends the rows that the covered events give. A restored hub names the scopes that it has got back, which have
+/// their first rows already.
+pub fn append(tracked: &Tracked, Gained { covered, at }: &Gained, returned: &[Part]) -> Result<()> {
+    let mut search = Search::among(returned.to_vec());
     let (family, mut appenders) = (Family::of(tracked)?, Appenders::new());
     with_histories(&tracked.with_part(Part::Own), Visibility::Latest, |old| {
         let (id, site, further) = (Uuid::nil(), SiteId(Uuid::nil()), Clock::new());
@@ -44,9 +39,8 @@ pub fn append(tracked: &Tracked, Gained { covered, at }: &Gained, is_again: bool
                 Carry::Row { data, meta, .. } => (data, Carried::read(&meta)),
                 Carry::Straddled(_) => return Err(internal("the events of a row give no first row")),
             };
-            let (part, id) = (part_of(tracked, family.as_ref(), key, data.entries())?, id_of(tracked, key));
-            let has_had = |scope: &Histories| Ok(scope.cut.is_some() || scope.has_id(id)?);
-            if is_again && is_held(&part)? && with_histories(&part, Visibility::Latest, has_had)? {
+            let (part, id) = (part_of(tracked, family.as_ref(), key, data.entries())?, first_id(tracked, key));
+            if returned.contains(&part.part) || search.part_with(tracked, id)?.is_some() {
                 return Ok(());
             }
             let since = carried.as_ref().and_then(|it| it.inserts.first()).map(|first| first.hlc);

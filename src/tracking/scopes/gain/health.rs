@@ -5,10 +5,11 @@ use crate::error::Result;
 use crate::replication::keyring;
 use crate::tracking::links;
 use crate::tracking::schema::drift::list;
-use crate::tracking::scopes::gain::{late, switch};
+use crate::tracking::scopes::gain::{late, old_stream, switch};
 use crate::tracking::scopes::streams::is_hub;
 use crate::tracking::table::Tracked;
 use gundb_core::health::{Code, Problem};
+use gundb_core::quantity;
 use gundb_core::sync::filter::Filter;
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -38,7 +39,14 @@ pub fn problems(group: &str, tables: &[Rc<Tracked>]) -> Result<Vec<Problem>> {
     if is_hub(&tables[0])? {
         found.extend(outdated_sites(tables)?);
         found.extend(links.iter().filter_map(|link| open_link(link, group, &gained)));
-    } else if !held.is_empty() && !links.is_empty() && !links.iter().any(brings_all) {
+    } else if held.is_empty() || links.is_empty() {
+        return Ok(found);
+    } else if let unsent @ 1.. = gained.iter().map(|it| old_stream::count_unsent(it)).sum::<Result<u64>>()? {
+        let message = format!("No peer has {} from before this site switched to scopes.", quantity(unsent, "change"));
+        let advice =
+            "Exchange events with the hub. The link must carry the tables' old streams, and at this end all scopes.";
+        found.push(Problem::warning(Code::ChangesUnsent, message).figure("changes", unsent).advise(advice));
+    } else if !links.iter().any(brings_all) {
         let drop = format!("SELECT gundb.drop_stream(name) FROM unnest({}) name;", array(held.iter()));
         let problem = warning(format!("This site still has the past of all scopes in {}.", list(&held)));
         found.push(problem.command("To remove that, run", drop));

@@ -7,8 +7,7 @@
 //! Unsafe: memory contexts.
 
 use crate::catalog::{self, RowEvent, Values};
-use crate::error::{Result, internal};
-use crate::pg::jsonb;
+use crate::error::{Failure, Result, internal, state};
 use crate::pg::scan::{EventScan, Visibility};
 use crate::tracking::conversion::unless_refused;
 use crate::tracking::declarations::own_sites;
@@ -16,7 +15,8 @@ use crate::tracking::events::Appender;
 use crate::tracking::forget::key_of;
 use crate::tracking::histories::{Histories, History, with_histories};
 use crate::tracking::scopes::children::Family;
-use crate::tracking::scopes::gain::first_rows::{self, SINCE, if_valid, is_held};
+use crate::tracking::scopes::gain::first_rows::{self, if_valid, is_held};
+use crate::tracking::scopes::gain::search::{Search, content, first_id};
 use crate::tracking::scopes::streams;
 use crate::tracking::table::{Part, Tracked};
 use crate::tracking::told::text_for;
@@ -24,18 +24,16 @@ use crate::view::build::clock_of;
 use crate::view::contexts;
 use crate::view::online_build::with_stream;
 use gundb_core::fold::revert_id;
+use gundb_core::forget::Record;
 use gundb_core::json::Object;
 use gundb_core::tracked::{AUTHOR, Action, BECAME, Change, LATE, SEEN, WAS, Write};
 use gundb_core::view::ignored::Ignored;
 use gundb_core::{Clock, Dot, Hlc, Json, StreamId};
 use pgrx::PgMemoryContexts;
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// Keys that have got copies, by the streams of their scopes.
 pub type Copied = BTreeMap<String, BTreeSet<String>>;
-
-type Members = Vec<(String, Json)>;
 
 /// Returns the clock of a table's own stream.
 pub fn held(tracked: &Tracked) -> Result<Clock> {
@@ -63,8 +61,10 @@ pub fn copy(tracked: &Tracked) -> Result<Copied> {
             })?;
         }
         let (family, is_hub) = (Family::of(tracked)?, streams::is_hub(tracked)?);
-        let (scopes, copied) = (Scopes(tracked.parts()?.into_iter().map(|part| part.part).collect()), Copied::new());
-        let mut copier = Copier { tracked, old, covered: &gained.covered, done: &done, family, is_hub, scopes, copied };
+        let mut search = Search::among(tracked.parts()?.into_iter().map(|part| part.part).collect());
+        let (orders, covered, copied) = (catalog::order_records(None)?, &gained.covered, Copied::new());
+        family.iter().map(|it| &*it.parent).chain([tracked]).try_for_each(|one| search.add_orders(one, &orders))?;
+        let mut copier = Copier { tracked, old, covered, done: &done, family, is_hub, search, orders, copied };
         let (mut is_done, mut memory) = (true, PgMemoryContexts::new("gundb late events"));
         for key in keys {
             // SAFETY: nothing that is allocated for a key is used after it.
@@ -78,35 +78,6 @@ pub fn copy(tracked: &Tracked) -> Result<Copied> {
         }
         Ok(copier.copied)
     })
-}
-
-/// The scopes of a group, the last used first.
-struct Scopes(Vec<Part>);
-
-impl Scopes {
-    fn with_id(&mut self, tracked: &Tracked, id: Uuid) -> Result<Option<Tracked>> {
-        for at in 0..self.0.len() {
-            let part = tracked.with_part(self.0[at].clone());
-            if with_histories(&part, Visibility::Latest, |scope| scope.has_id(id))? {
-                self.0[..=at].rotate_right(1);
-                return Ok(Some(part));
-            }
-        }
-        Ok(None)
-    }
-
-    /// Returns the part in which the row of an insert in the old stream has begun.
-    fn of_insert(&mut self, tracked: &Tracked, key: &str, insert: &Change) -> Result<Option<Tracked>> {
-        let dot = insert.mark.dot(StreamId::of_name(&tracked.stream));
-        if tracked.declarations.gained().is_none_or(|gained| !gained.covered.covers(&dot)) {
-            return self.with_id(tracked, insert.id);
-        }
-        let id = first_rows::id_of(tracked, key);
-        let Some(part) = self.with_id(tracked, id)? else { return Ok(None) };
-        let (_, meta) = with_histories(&part, Visibility::Latest, |scope| content(scope, id))?;
-        let since = meta.iter().find(|(name, _)| name == SINCE).and_then(|(_, it)| text_for(it)?.parse::<Hlc>().ok());
-        Ok((since <= Some(insert.mark.hlc)).then_some(part))
-    }
 }
 
 /// The fate of a late event.
@@ -126,7 +97,8 @@ struct Copier<'a> {
     done: &'a Clock,
     family: Option<Family<'a>>,
     is_hub: bool,
-    scopes: Scopes,
+    search: Search,
+    orders: Vec<Record>,
     copied: Copied,
 }
 
@@ -156,25 +128,62 @@ impl Copier<'_> {
 
     fn target(&mut self, key: &str, history: &History, change: &Change, insert: Option<&Change>) -> Result<Target> {
         let tracked = self.tracked;
+        let is_covered = |one| self.search.original(self.old, one).map(|original| original.is_covered);
+        let needs_insert = !matches!(change.action, Action::Insert(_));
+        if is_covered(change)? && insert.filter(|_| needs_insert).map_or(Ok(true), is_covered)? {
+            return Ok(Target::Nowhere);
+        }
         Ok(match (&change.action, insert) {
-            (Action::Insert(_), _) if self.is_in(self.covered, change) => Target::Nowhere,
-            (Action::Insert(write), _) => unless_refused(|| if_valid(self.target_of_insert(key, change, write)))?
+            (Action::Insert(write), _) => unless_refused(|| if_valid(self.target_of_values(key, change, write)))?
                 .flatten()
                 .unwrap_or(Target::Ignored("a late insert, since its key or scope is invalid")),
             (Action::Revert, _) => match history.changes().iter().find(|other| revert_id(&other.id) == change.id) {
-                Some(of) if self.is_in(self.covered, of) => Target::Ignored("a late revert of an earlier event"),
-                Some(of) => self.scopes.with_id(tracked, of.id)?.map_or(Target::Nowhere, Target::Part),
+                Some(of) if is_covered(of)? || self.search.original_id(of.id) != of.id => {
+                    Target::Ignored("a late revert of an earlier event")
+                }
+                Some(of) => self.search.part_with(tracked, of.id)?.map_or(Target::Nowhere, Target::Part),
                 None => Target::Nowhere,
             },
             (Action::Invalid(_) | Action::Yield(_), _) => Target::Ignored("a late event that is no change of a row"),
             (_, None) if has_seen_more(change, tracked)? => Target::Nowhere,
             (_, None) => Target::Ignored("a late event, since its author had no row with that key"),
-            (action, Some(insert)) => match self.scopes.of_insert(tracked, key, insert)? {
+            (action, Some(insert)) => match self.search.part_of_insert(self.old, key, insert)? {
+                Some(part) if self.is_replaced(&part, key, history, change)? => {
+                    Target::Ignored("a late change, since another row has its key now")
+                }
                 Some(part) => Target::Part(part),
                 None if *action == Action::Delete && !self.is_alive(key)? => Target::Nowhere,
                 None => Target::Ignored("a late change, since its row was deleted or its history is closed"),
             },
         })
+    }
+
+    /// Returns true if an event has no copy yet, and its key was deleted and inserted anew unknown to its author.
+    fn is_replaced(&self, part: &Tracked, key: &str, old: &History, change: &Change) -> Result<bool> {
+        with_histories(part, Visibility::Latest, |scope| {
+            let history = scope.of(&part.with_prefix(key.to_owned()))?;
+            let mut later = history.changes().iter().skip_while(|other| other.action != Action::Delete);
+            Ok(!history.holds(&self.search.original_id(change.id))
+                && later.any(|other| matches!(other.action, Action::Insert(_)) && !self.had_seen(old, change, other)))
+        })
+    }
+
+    /// Returns true if the author of a late event had seen the original of an event in a scope.
+    fn had_seen(&self, old: &History, change: &Change, copy: &Change) -> bool {
+        let mut originals = old.changes().iter().filter(|other| self.search.original_id(other.id) == copy.id);
+        originals.any(|original| change.has_seen(original, &self.old.contexts))
+    }
+
+    /// Returns true if a late update would move a row out of its part.
+    fn is_move(&mut self, part: &Tracked, key: &str, change: &Change) -> Result<bool> {
+        let Action::Update(write) = &change.action else { return Ok(false) };
+        let mut deciding = self.family.iter().flat_map(Family::referring).chain(part.scope_column());
+        if !deciding.any(|column| write.values.iter().any(|(name, _)| *name == column.property)) {
+            return Ok(false);
+        }
+        drop(deciding);
+        let target = unless_refused(|| if_valid(self.target_of_values(key, change, write)))?.flatten();
+        Ok(!matches!(target, Some(Target::Part(other)) if other.part == part.part))
     }
 
     fn is_alive(&self, key: &str) -> Result<bool> {
@@ -184,7 +193,7 @@ impl Copier<'_> {
         })
     }
 
-    fn target_of_insert(&mut self, key: &str, change: &Change, Write { values, .. }: &Write) -> Result<Target> {
+    fn target_of_values(&mut self, key: &str, change: &Change, Write { values, .. }: &Write) -> Result<Target> {
         let tracked = self.tracked;
         let by_table = || first_rows::part_of(tracked, self.family.as_ref(), key, values);
         let Some(family @ Family { parent, .. }) = &self.family else { return by_table().map(Target::Part) };
@@ -201,13 +210,16 @@ impl Copier<'_> {
             let found = with_histories(&own, Visibility::Latest, |old| {
                 let mut parts = Vec::new();
                 for insert in inserts(&old.of(&key)?) {
-                    parts.extend(self.scopes.of_insert(parent, &key, insert)?.map(|it| (insert.mark.site, it.part)));
+                    parts.extend(self.search.part_of_insert(old, &key, insert)?.map(|it| (insert.mark.site, it.part)));
                 }
                 Ok(parts.into_iter().max_by_key(|(site, _)| *site == change.mark.site))
             })?;
             if let Some((_, part)) = found {
                 return Ok(Target::Part(tracked.with_part(part)));
             }
+        }
+        if matches!(change.action, Action::Insert(_)) && self.search.part_with(tracked, change.id)?.is_some() {
+            return Ok(Target::Nowhere);
         }
         let part = by_table()?;
         let is_orphan = part.scope().is_none_or(|(_, text)| text.is_none());
@@ -229,20 +241,17 @@ impl Copier<'_> {
                 return Ok(());
             }
             streams::before_write(part)?;
-            self.scopes.0.retain(|other| *other != part.part);
-            self.scopes.0.insert(0, part.part.clone());
+            self.search.add_scope(&part.part);
             self.copied.insert(part.stream_name().to_owned(), BTreeSet::new());
         }
-        if let (Action::Update(write), Some((column, text))) = (&change.action, part.scope())
-            && write.values.iter().any(|(name, json)| *name == column.property && text_for(json).as_deref() != text)
-        {
+        if self.is_move(part, old_key, change)? {
             self.list(change, "a late change of a row's scope")?;
         }
-        let key = part.with_prefix(old_key.to_owned());
+        let (key, id) = (part.with_prefix(old_key.to_owned()), self.search.original_id(change.id));
         with_histories(part, Visibility::Latest, |scope| {
             // A restored site cannot tell whether the closed history has had the event.
             let is_closed = !self.is_hub && scope.cut.as_ref().is_some_and(|cut| change.mark.hlc < cut.before);
-            if is_closed || scope.has_id(change.id)? {
+            if is_closed || scope.has_id(id)? {
                 return Ok(());
             }
             let (data, mut meta) = content(self.old, change.id)?;
@@ -250,17 +259,23 @@ impl Copier<'_> {
             for (_, other) in meta.iter_mut().filter(|(name, _)| [WAS, BECAME].contains(&name.as_str())) {
                 *other = Json::String(part.with_prefix(text_for(other).unwrap_or_default().into_owned()));
             }
-            let unseen = self.first_unseen(scope, old_key, history, change)?;
+            // An order takes the events whose authors had not seen it.
+            let orders =
+                self.orders.iter().filter(|it| it.dot.stream == scope.stream.id && it.key.as_ref() == Some(&key));
+            let unseen = orders.map(|order| order.hlc).chain(self.first_unseen(scope, old_key, history, change)?).min();
             meta.extend(unseen.map(|stamp| (LATE.to_owned(), Json::String(stamp.to_string()))));
             meta.push((AUTHOR.to_owned(), Json::String(change.mark.site.to_string())));
             if change.action == Action::Revert {
                 catalog::note_reverts(part.stream_name())?;
             }
-            self.copied.entry(part.stream_name().to_owned()).or_default().insert(key.clone());
             let kind = change.action.kind().ok_or_else(|| internal("an invalid event is being copied"))?;
             let [data, meta] = [data, meta].map(|members| Json::Object(Object::of(members)).to_string());
             let mut appender = Appender::open(part)?;
-            appender.push(RowEvent { kind, key, data, id: Some(change.id), meta: Some(meta) })?;
+            match appender.push(RowEvent { kind, key: key.clone(), data, id: Some(id), meta: Some(meta) }) {
+                Err(failure) if is_too_large(&failure) => return self.list(change, "a late event that is too large"),
+                pushed => pushed?,
+            }
+            self.copied.entry(part.stream_name().to_owned()).or_default().insert(key);
             appender.flush()
         })
     }
@@ -277,13 +292,18 @@ impl Copier<'_> {
             Some(Vec::from_iter(cells.map(|(column, cell)| (column.to_owned(), cell.value().into_owned()))))
         };
         let known = values(self.old, seen().filter(|other| self.is_in(self.covered, other)).cloned().collect());
-        let is_known = |other: &&Change| match other.id == first_rows::id_of(self.tracked, key) {
+        let is_known = |other: &&Change| match other.id == first_id(self.tracked, key) {
             true => values(scope, vec![(*other).clone()]) == known,
-            false => seen().any(|one| one.id == other.id),
+            false => self.had_seen(old, change, other),
         };
         let history = scope.of(&self.tracked.with_prefix(key.to_owned()))?;
         Ok(history.changes().iter().find(|other| !is_known(other)).map(|other| other.mark.hlc))
     }
+}
+
+fn is_too_large(failure: &Failure) -> bool {
+    let states = [state::TOO_LARGE, state::EVENT_TOO_LARGE];
+    matches!(failure, Failure::Own(_)) && states.iter().any(|one| failure.sqlstate().as_bytes() == *one)
 }
 
 fn inserts<'a>(history: &'a History) -> impl DoubleEndedIterator<Item = &'a Change> {
@@ -294,14 +314,4 @@ fn inserts<'a>(history: &'a History) -> impl DoubleEndedIterator<Item = &'a Chan
 fn has_seen_more(change: &Change, of: &Tracked) -> Result<bool> {
     let seen = contexts::seen(&change.mark.epoch_id(), StreamId::of_name(&of.stream))?.unwrap_or_default();
     Ok(!seen.difference(&held(of)?).is_empty())
-}
-
-/// Returns the data and the meta of an event.
-fn content(of: &Histories, id: Uuid) -> Result<(Members, Members)> {
-    let mut found = Default::default();
-    of.walk(EventScan::Id { index: of.stream.by_id, id }, |event| {
-        found = [event.data, event.meta].map(|bytes| jsonb::members(bytes).unwrap_or_default()).into();
-        Ok(())
-    })?;
-    Ok(found)
 }

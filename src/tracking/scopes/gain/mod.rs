@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `switch` | the hub's declaration, and each site's change to the scopes |
 //! | `first_rows` | the rows with which the scopes begin |
-//! | `late` | copies of the events that those rows lack |
+//! | `late`, `search` | copies of the events that those rows lack; the scopes that have an event |
 //! | `old_stream` | `drop_stream` and `revert` for an old stream |
 //! | `health` | sites, links and readers that still use the old stream |
 
@@ -15,4 +15,5 @@ mod first_rows;
 pub mod health;
 mod late;
 pub mod old_stream;
+mod search;
 pub mod switch;

@@ -10,7 +10,7 @@ use crate::tracking::histories::with_histories;
 use crate::tracking::reach;
 use crate::tracking::scopes::gain::late;
 use crate::tracking::scopes::streams::is_hub;
-use crate::tracking::table::Part;
+use crate::tracking::table::{Part, Tracked};
 use gundb_core::quantity;
 use pgrx::pg_sys::Oid;
 use uuid::Uuid;
@@ -24,15 +24,19 @@ pub fn before_drop(name: &str) -> Result<Option<(Oid, QualifiedName)>> {
     if is_hub(&tracked)? {
         return Err(refusal("this site copies its late events into scopes").into());
     }
-    let history = tracked.stream_table()?;
-    let covered = tracked.declarations.gained().map(|gained| gained.covered.clone()).unwrap_or_default();
-    let late = late::held(&tracked)?.difference(&covered);
-    let unsent = spi::with_latest_snapshot(|| reach::count_unsent(history, &late, &own_sites()?))?;
+    let unsent = count_unsent(&tracked)?;
     if unsent > 0 {
         let error = refusal(&format!("no peer has {} of this site", quantity(unsent, "change")));
         return Err(error.hint("Let the hub take the stream once more.").into());
     }
-    Ok(Some((tracked.table, catalog::qualified_name(history)?)))
+    Ok(Some((tracked.table, catalog::qualified_name(tracked.stream_table()?)?)))
+}
+
+/// Returns the number of this site's late changes that no peer is known to have.
+pub fn count_unsent(tracked: &Tracked) -> Result<u64> {
+    let Some(gained) = tracked.declarations.gained() else { return Ok(0) };
+    let late = late::held(tracked)?.difference(&gained.covered);
+    spi::with_latest_snapshot(|| reach::count_unsent(tracked.stream_table()?, &late, &own_sites()?))
 }
 
 /// Puts an empty stream in the place of a table's old one, as a table that has always had scopes has.

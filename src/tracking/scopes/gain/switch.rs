@@ -83,7 +83,7 @@ pub fn declare(table: Oid, choice: &Choice) -> Result<()> {
             return refuse("a column that leads to its parent is excluded");
         }
     }
-    as_table_owner(table, || spi::with_latest_snapshot(|| first_rows::append(&tracked, &gained, false)))
+    as_table_owner(table, || spi::with_latest_snapshot(|| first_rows::append(&tracked, &gained, &[])))
 }
 
 /// Returns a table whose changes go to its scopes from now on.
@@ -136,20 +136,23 @@ pub fn is_due(tracked: &Tracked) -> Result<bool> {
 
 /// Switches the tables of a table's group, and copies their late events. Returns false if some of that must wait.
 pub fn catch_up(one: &Tracked) -> Result<bool> {
-    let mut due = Vec::new();
-    for name in catalog::scoped_with("group", one.declarations.declared_scoping().map_or("", |it| &it.group))? {
+    let (mut due, group) = (Vec::new(), one.declarations.declared_scoping().map_or("", |it| &it.group));
+    for name in catalog::scoped_with("group", group)? {
         let Some(tracked) = tracked_by(&name)? else { continue };
         due.extend(is_due(&tracked)?.then_some(tracked));
     }
     let switching = |it: &Rc<Tracked>| Some((Rc::clone(it), it.declarations.gaining.as_ref()?.parent.is_some()));
     lock(&Vec::from_iter(due.iter().filter_map(switching)))?;
+    let streams = catalog::current_streams()?;
+    let held = streams.iter().filter(|stream| catalog::group_of(&stream.name) == Some(group));
+    let held = Vec::from_iter(held.map(|stream| Part::Scope(stream.name.clone())));
     let parent = |tracked: &Tracked| tracked.declarations.declared_scoping()?.parent.clone();
     while let Some(at) = due.iter().position(|it| due.iter().all(|other| Some(&other.stream) != parent(it).as_ref())) {
         let tracked = first::reread(&due.remove(at))?;
         catalog::lock(tracked.table, pg_sys::RowExclusiveLock)?;
         advisory::lock_rows(tracked.table, pg_sys::ExclusiveLock)?;
         match &tracked.declarations.gaining {
-            Some(scoping) => switch(&*divide(&tracked, scoping)?)?,
+            Some(scoping) => switch(&*divide(&tracked, scoping)?, &held)?,
             None => copy(&tracked)?.into_iter().try_for_each(|(stream, keys)| merge::refresh(&stream, keys, None))?,
         }
     }
@@ -161,7 +164,7 @@ fn copy(tracked: &Tracked) -> Result<late::Copied> {
 }
 
 /// Makes a table's rows those of the scopes that this site holds.
-fn switch(tracked: &Tracked) -> Result<()> {
+fn switch(tracked: &Tracked, returned: &[Part]) -> Result<()> {
     for part in tracked.parts()? {
         with_histories(&part, Visibility::Latest, |scope| scope.refuse_incomplete())?;
     }
@@ -169,7 +172,7 @@ fn switch(tracked: &Tracked) -> Result<()> {
     if let Some(gained) = tracked.declarations.gained()
         && streams::is_hub(tracked)?
     {
-        as_table_owner(tracked.table, || spi::with_latest_snapshot(|| first_rows::append(tracked, gained, true)))?;
+        as_table_owner(tracked.table, || spi::with_latest_snapshot(|| first_rows::append(tracked, gained, returned)))?;
     }
     copy(tracked)?;
     let mut content = Content::of(tracked);

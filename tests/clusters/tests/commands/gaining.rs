@@ -95,6 +95,29 @@ async fn late_writes_that_win_or_lose_are_listed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn late_writes_neither_double_a_restored_row_nor_reach_a_forgotten_or_later_one() {
+    let firm = Firm::new(SHARE).await;
+    let hub = &firm.hub;
+    hub.run("INSERT INTO sale VALUES ('restored', 'north', NULL, 1), ('reused', 'north', NULL, 1)").await;
+    let north = firm.shop("north", "north").await;
+    cut(&north).await;
+    north.run("UPDATE sale SET total = total + 10 WHERE id ^@ 're'").await;
+    let order = north.value("SELECT id FROM gundb.forget('sale', 'restored')").await;
+    north.run(&format!("SELECT gundb.restore_forgotten('{order}')")).await;
+    north.run("UPDATE sale SET total = total + 100 WHERE id = 'restored'").await;
+    north.run("INSERT INTO sale VALUES ('unwanted', 'north'); UPDATE line SET sale = 'secret'").await;
+    hub.run(SCOPES).await;
+    hub.run("DELETE FROM sale WHERE id = 'reused'; SELECT gundb.forget('scope/north', 'sale/unwanted')").await;
+    hub.run("INSERT INTO sale VALUES ('reused', 'north')").await;
+    heal(&north).await;
+    for what in ["another row has its key", "line has gained scopes, and ignores a late change of a row's scope"] {
+        until_says(hub, "SELECT message FROM gundb.ignored_event", what).await;
+    }
+    until_says(hub, SALES, "[n:north:1 restored:north:111 reused:north:0 secret:south:1]").await;
+    until_says(&north, SALES, "[n:north:1 restored:north:111 reused:north:0]").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn device_that_never_switches_goes_on_writing_and_can_read_its_scope() {
     let firm = Firm::new(SHARE).await;
     let directory = tempfile::TempDir::new().unwrap();

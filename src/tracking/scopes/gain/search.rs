@@ -1,0 +1,108 @@
+//! Finds the events of an old stream again in the scopes.
+
+use crate::catalog;
+use crate::error::Result;
+use crate::pg::jsonb;
+use crate::pg::scan::{EventScan, Visibility};
+use crate::tracking::histories::{Histories, with_histories};
+use crate::tracking::table::{Part, Tracked};
+use crate::tracking::told::text_for;
+use gundb_core::forget::{Record, restored_id};
+use gundb_core::tracked::{Change, row_id};
+use gundb_core::{Hlc, Json, StreamId};
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// Member of the meta of a first row whose key has had earlier rows: the stamp of the insert that began this one.
+pub const SINCE: &str = "gundb.since";
+
+type Members = Vec<(String, Json)>;
+
+/// Returns the id of the first row with a key of the old stream.
+pub fn first_id(tracked: &Tracked, key: &str) -> Uuid {
+    row_id(StreamId::of_name(&tracked.stream), &format!("/{key}"))
+}
+
+/// The write that an event of an old stream stands for. Several sites may have written it, or one has restored it.
+pub struct Original {
+    pub id: Uuid,
+    hlc: Hlc,
+    /// True if the first rows stand for it.
+    pub is_covered: bool,
+}
+
+pub struct Search {
+    /// The last used comes first, since late events come shop by shop.
+    scopes: Vec<Part>,
+    /// The ids of events that late orders have forgotten, by those under which they are restored.
+    restored: BTreeMap<Uuid, Uuid>,
+}
+
+impl Search {
+    pub fn among(scopes: Vec<Part>) -> Search {
+        Search { scopes, restored: BTreeMap::new() }
+    }
+
+    pub fn add_scope(&mut self, part: &Part) {
+        self.scopes.retain(|other| other != part);
+        self.scopes.insert(0, part.clone());
+    }
+
+    /// Takes note of the late ones among a table's orders to forget.
+    pub fn add_orders(&mut self, tracked: &Tracked, orders: &[Record]) -> Result<()> {
+        let (stream, Some(gained)) = (StreamId::of_name(&tracked.stream), tracked.declarations.gained()) else {
+            return Ok(());
+        };
+        let late = orders.iter().filter(|order| order.dot.stream == stream && !gained.covered.covers(&order.dot));
+        let named = catalog::ids_named_by(stream, &late.map(|order| order.id).collect())?;
+        self.restored.extend(named.into_iter().map(|id| (restored_id(&id), id)));
+        Ok(())
+    }
+
+    pub fn original_id(&self, id: Uuid) -> Uuid {
+        self.restored.get(&id).map_or(id, |earlier| self.original_id(*earlier))
+    }
+
+    pub fn original(&self, old: &Histories, change: &Change) -> Result<Original> {
+        let (id, mut marks) = (self.original_id(change.id), vec![change.mark]);
+        if change.carried.is_none() {
+            marks.extend(old.read(EventScan::Id { index: old.stream.by_id, id })?.iter().map(|other| other.mark));
+        }
+        let gained = old.tracked.declarations.gained();
+        let covered = marks.iter().filter(|mark| gained.is_some_and(|it| it.covered.covers(&mark.dot(old.stream.id))));
+        let first = covered.map(|mark| mark.hlc).min();
+        Ok(Original { id, hlc: first.unwrap_or(change.mark.hlc), is_covered: first.is_some() })
+    }
+
+    /// Returns the part of a table in the scope that has an event.
+    pub fn part_with(&mut self, tracked: &Tracked, id: Uuid) -> Result<Option<Tracked>> {
+        for at in 0..self.scopes.len() {
+            let part = tracked.with_part(self.scopes[at].clone());
+            if with_histories(&part, Visibility::Latest, |scope| scope.has_id(id))? {
+                self.scopes[..=at].rotate_right(1);
+                return Ok(Some(part));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the part in which the row of an insert in the old stream has begun.
+    pub fn part_of_insert(&mut self, old: &Histories, key: &str, insert: &Change) -> Result<Option<Tracked>> {
+        let original = self.original(old, insert)?;
+        let id = if original.is_covered { first_id(old.tracked, key) } else { original.id };
+        let Some(part) = self.part_with(old.tracked, id)? else { return Ok(None) };
+        let (_, meta) = with_histories(&part, Visibility::Latest, |scope| content(scope, id))?;
+        let since = meta.iter().find(|(name, _)| name == SINCE).and_then(|(_, it)| text_for(it)?.parse::<Hlc>().ok());
+        Ok((since <= Some(original.hlc)).then_some(part))
+    }
+}
+
+/// Returns the data and the meta of an event.
+pub fn content(of: &Histories, id: Uuid) -> Result<(Members, Members)> {
+    let mut found = Default::default();
+    of.walk(EventScan::Id { index: of.stream.by_id, id }, |event| {
+        found = [event.data, event.meta].map(|bytes| jsonb::members(bytes).unwrap_or_default()).into();
+        Ok(())
+    })?;
+    Ok(found)
+}
