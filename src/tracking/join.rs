@@ -20,6 +20,7 @@ use gundb_core::json::Object;
 use gundb_core::retention::Hole;
 use gundb_core::tracked::{Action, Change, Cut, DELETED, INSERTED, Row, UPDATED, row_id};
 use gundb_core::{Json, Limits, SiteId, StreamId, quantity};
+use std::collections::BTreeMap;
 use uuid::Uuid;
 
 /// Appends events for the rows of an untracked table that the history does not know. Fails if other rows differ from
@@ -43,7 +44,8 @@ pub struct Joiner<'a> {
     tracked: &'a Tracked,
     only_here: &'a [String],
     stream: StreamId,
-    cut: Option<Cut>,
+    /// The cut of each part that a row has needed.
+    cuts: BTreeMap<StreamId, Option<Cut>>,
     differences: Differences<'a>,
     /// Number of the rows that the history did not know, and the first of their keys.
     given: u64,
@@ -53,12 +55,11 @@ pub struct Joiner<'a> {
 impl<'a> Joiner<'a> {
     pub fn new(tracked: &'a Tracked, only_here: &'a [String]) -> Result<Joiner<'a>> {
         let stream = StreamId::of_name(&tracked.stream);
-        let cut = spi::with_latest_snapshot(|| catalog::cut(stream, CutFor::Rows))?;
         Ok(Joiner {
             tracked,
             only_here,
             stream,
-            cut,
+            cuts: BTreeMap::new(),
             differences: Differences::new(tracked),
             given: 0,
             examples: Vec::new(),
@@ -76,9 +77,15 @@ impl<'a> Joiner<'a> {
         row: &content::Row,
         history: &History,
     ) -> Result<Option<RowEvent>> {
-        let Joiner { tracked, only_here, stream, cut, differences, given, examples } = self;
+        let Joiner { tracked, only_here, stream, cuts, differences, given, examples } = self;
+        let part = content.tracked;
+        let of_part = part.id().scope.unwrap_or(*stream);
+        if history.changes().is_empty() && !cuts.contains_key(&of_part) {
+            cuts.insert(of_part, spi::with_latest_snapshot(|| catalog::cut(of_part, CutFor::Rows))?);
+        }
+        let cut = cuts.get(&of_part).and_then(Option::as_ref);
         // Closed history still tells that a row was deleted, as far as this site has it.
-        let has_events = || with_histories(tracked, Visibility::Latest, |all| Ok(!all.first_marks(key, 1)?.is_empty()));
+        let has_events = || with_histories(part, Visibility::Latest, |all| Ok(!all.first_marks(key, 1)?.is_empty()));
         // SAFETY: the caller's promise.
         unsafe {
             if history.changes().is_empty() && (cut.is_none() || !has_events()?) {
@@ -112,10 +119,10 @@ impl<'a> Joiner<'a> {
 
     /// Warns if rows were given whose deletes this site may have dropped.
     pub fn warn_of_closed_history(self) -> Result<()> {
-        let Joiner { tracked, stream, cut, given, examples, .. } = self;
-        if let Some(cut) = cut.filter(|_| given > 0)
-            && spi::with_latest_snapshot(|| catalog::holes(Some(stream)))?.iter().any(Hole::is_taken)
-        {
+        let Joiner { tracked, cuts, given, examples, .. } = self;
+        let holes = if given > 0 { spi::with_latest_snapshot(|| catalog::holes(None))? } else { Vec::new() };
+        let taken = holes.into_iter().filter(Hole::is_taken);
+        if let Some(cut) = taken.filter_map(|hole| cuts.get(&hole.anchor.stream)?.as_ref()).max_by_key(|it| it.before) {
             let (label, rows, time) =
                 (catalog::quoted_table(tracked.table)?, quantity(given, "row"), cut.before.time_text());
             let warning = Error::new(b"01000", format!("table {label} gives {rows} to the other sites"))

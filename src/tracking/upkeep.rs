@@ -16,7 +16,6 @@ use crate::tracking::partitions::reveal;
 use crate::tracking::scopes::gain::switch;
 use crate::tracking::table::{self, Part, Tracked};
 use crate::tracking::{blank, first, merge, stage};
-use gundb_core::StreamId;
 use pgrx::PgLogLevel;
 use pgrx::pg_sys::{self, Oid};
 
@@ -56,7 +55,8 @@ pub fn step(tracked: &Tracked, rewrite: Rewrite) -> Result<Left> {
     if !has_work || !catalog::notes_columns()? {
         return Ok(Left::Nothing);
     }
-    let awaits_cut = spi::with_latest_snapshot(|| catalog::awaited_cut(StreamId::of_name(&tracked.stream)))?.is_some();
+    let awaiting = spi::with_latest_snapshot(catalog::awaiting_cuts)?;
+    let awaits_cut = awaiting.iter().any(|(stream, _)| tracked.part_in(&stream.name).is_some());
     if awaits_cut || is_restoring()? {
         return Ok(Left::Waiting);
     }

@@ -249,10 +249,12 @@ impl Copier<'_> {
         }
         let (key, id) = (part.with_prefix(old_key.to_owned()), self.search.original_id(change.id));
         with_histories(part, Visibility::Latest, |scope| {
-            // A restored site cannot tell whether the closed history has had the event.
-            let is_closed = !self.is_hub && scope.cut.as_ref().is_some_and(|cut| change.mark.hlc < cut.before);
-            if is_closed || scope.has_id(id)? {
+            if scope.has_id(id)? {
                 return Ok(());
+            }
+            let is_closed = scope.cut.as_ref().is_some_and(|cut| change.mark.hlc < cut.before);
+            if is_closed && !catalog::holes(Some(scope.stream.id))?.is_empty() {
+                return self.list(change, "a late event that the dropped history of its scope may have had");
             }
             let (data, mut meta) = content(self.old, change.id)?;
             meta.retain(|(name, _)| ![SEEN, LATE, AUTHOR].contains(&name.as_str()));
