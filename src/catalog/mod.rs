@@ -127,7 +127,7 @@ pub use schema_lists::*;
 pub use schema_notes::*;
 pub use schema_roles::*;
 pub use scope_children::*;
-pub use scope_names::{SCOPES_KEY, SCOPES_LISTED, group_of};
+pub use scope_names::group_of;
 pub use scopes::*;
 pub use secrets::{
     conceal_statement, delete_peer_secrets, encrypt_secrets, lock_secrets, peer_secret, set_peer_secret,

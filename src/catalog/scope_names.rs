@@ -1,9 +1,5 @@
 //! Tells the names of scopes from those of other streams.
 
-/// Type and key of the definition that goes with each `TableScoped`. With one key for all, an index finds them.
-pub const SCOPES_LISTED: &str = "ScopesListed";
-pub const SCOPES_KEY: &str = "scoped/";
-
 /// The declarations of scopes that count: those of a definer, or of a site whose table this one has joined.
 pub(super) const SCOPED: &str = "
     SELECT d.data->>'stream' AS key, d.data, d.site FROM gundb.definition d

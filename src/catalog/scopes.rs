@@ -8,7 +8,7 @@ use gundb_core::StreamId;
 use pgrx::pg_sys::{self, Oid};
 use std::collections::BTreeSet;
 
-pub use gundb_core::tracked::TABLE_SCOPED;
+pub use gundb_core::tracked::{SCOPES_KEY, SCOPES_LISTED, TABLE_SCOPED};
 
 /// A tracked table, or only one of its scopes.
 #[derive(Clone, Copy)]

@@ -41,7 +41,7 @@ pub struct Database {
     patience: Option<LockTimeout>,
     /// The first reason for which an event was left as it is.
     pub refusal: Option<AttemptError>,
-    links: OnceCell<Vec<catalog::LinkFilters>>,
+    links: OnceCell<(Vec<catalog::LinkFilters>, Vec<catalog::PeerProgress>)>,
 }
 
 impl From<ForgetError> for Failure {
@@ -252,11 +252,18 @@ impl RetainedLog for Database {
     }
 
     fn sends(&self, site: SiteId, stream: &str) -> Result<Option<bool>> {
-        let links = match self.links.get() {
+        let (links, peers) = match self.links.get() {
             Some(known) => known,
-            None => tracking::links::all().map(|all| self.links.get_or_init(|| all))?,
+            None => {
+                crate::monitoring::ensure_readable(catalog::PEERS.tables)?;
+                let read = (tracking::links::all()?, spi::as_owner(catalog::held_by_peers)?);
+                self.links.get_or_init(|| read)
+            }
         };
-        Ok(links.iter().filter(|link| link.site == Some(site)).map(|link| link.sends(stream)).max())
+        // A peer may have got the stream before its grant was narrowed, and not have acknowledged that.
+        let (id, its) = (StreamId::of_name(stream), peers.iter().filter(|peer| peer.site == Some(site)));
+        let has_got = its.flat_map(|peer| peer.holds.origins()).any(|(_, other)| other == id);
+        Ok(links.iter().filter(|link| link.site == Some(site)).map(|link| has_got || link.sends(stream)).max())
     }
 
     fn held_streams(&self) -> Result<Vec<String>> {

@@ -11,7 +11,7 @@ use pgrx::pg_sys::{self, Oid};
 /// Returns the link configuration for a peer that this site connects to.
 pub fn of_peer(peer: &Peer) -> Result<LinkConfiguration> {
     let pull = accepted(&peer.pull, &catalog::left_streams()?)?;
-    let push = within_scopes(&peer.push, Some(&peer.name))?;
+    let push = sent(&peer.push, Some(&peer.name))?;
     configuration(push, pull, peer.accepts_any, Options::parse(&peer.options)?)
 }
 
@@ -20,7 +20,7 @@ pub fn of_peer(peer: &Peer) -> Result<LinkConfiguration> {
 pub fn of_grant(grant: &Grant, role: Oid) -> Result<LinkConfiguration> {
     let (bound, left) = (bound_streams(role)?, catalog::left_streams()?);
     let restricted = |filter| row_security::restrict(filter, &bound).map_err(invalid);
-    let (push, pull) = (restricted(within_scopes(&grant.pull, None)?)?, restricted(accepted(&grant.push, &left)?)?);
+    let (push, pull) = (restricted(sent(&grant.pull, None)?)?, restricted(accepted(&grant.push, &left)?)?);
     configuration(push, pull, grant.accepts_any, Options::default())
 }
 
@@ -32,6 +32,12 @@ fn configuration(push: Filter, pull: Filter, accepts_any: bool, options: Options
 
 fn filter(patterns: &[String]) -> Result<Filter> {
     Filter::parse(patterns).map_err(invalid)
+}
+
+/// Parses the patterns of outgoing streams. Those of a restored hub may be from before its scopes.
+fn sent(patterns: &[String], peer: Option<&str>) -> Result<Filter> {
+    let withheld = catalog::groups_after_backup()?.into_iter().map(|group| format!("!{group}/*"));
+    within_scopes(&Vec::from_iter(patterns.iter().cloned().chain(withheld)), peer)
 }
 
 /// Parses patterns, and excludes the streams that may have rows of other scopes than they match, unless the peer is the

@@ -383,11 +383,24 @@ sql_function! {
             pull: call.required(patterns(call, 2, "pull")?, "pull")?,
             accepts_any: call.required(accepts_any(call, 3)?, "accept")?,
         };
+        warn_of_lost_relay(role, former.as_ref(), &grant)?;
         warn_if_wider(role, former, &grant)?;
         catalog::set_grant(role, &grant)?;
         begin_peering()?;
         Ok(call.void())
     }
+}
+
+/// Warns if a grant changes the streams of a relay, and by the default of `accept` also stops its relaying.
+fn warn_of_lost_relay(role: &str, former: Option<&Grant>, new: &Grant) -> Result<()> {
+    let code = catalog::invitation_with_role(role)?.map(|invitation| invitation.terms);
+    let code = code.map(|code| Grant { push: code.push, pull: code.pull, accepts_any: code.accepts_any });
+    let is_lost = |old: &Grant| old.accepts_any && !new.accepts_any && (&old.push, &old.pull) != (&new.push, &new.pull);
+    if !former.or(code.as_ref()).is_some_and(is_lost) {
+        return Ok(());
+    }
+    let message = format!("role \"{role}\" can no longer send the events of other sites");
+    boundary::warning_with_hint(message, "If it is a relay, call gundb.grant_peer again with accept => 'any'.")
 }
 
 /// Warns of each right that a grant gives to the role of an invitation beyond those that the role has now.

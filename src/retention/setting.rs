@@ -15,7 +15,7 @@ use crate::view::declare::own_stream;
 use crate::{catalog, sql_function};
 use gundb_core::forget::{DAY_MS, Log};
 use gundb_core::restamp::duration_text;
-use gundb_core::retention::{Closing, KEEP_MS, RetentionError, Settings, is_group, is_tracked, short_keep_warning};
+use gundb_core::retention::{Closing, KEEP_MS, RetentionError, Settings, is_group, short_keep_warning};
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::{StreamId, StreamName};
 use gundb_site::retention::{self, NewSetting};
@@ -32,10 +32,6 @@ sql_function! {
         let (kept_by, shrinks_views) = (call.text(2).filter(|_| keep_ms.is_some()), call.bool(3) == Some(true));
         let is_here = lock(name)?;
         let subject = retention::subject(&Site, name)?;
-        // Otherwise a scope that a device has begun would lose events without a cut.
-        if keep_ms.is_some() && !catalog::scoped_in(&subject)?.is_empty() && !keyring::read(|keys| is_tracked(keys.log()?, &subject))? {
-            return Err(RetentionError::Tracked.into());
-        }
         let keeper = kept_by.map(|kept_by| retention::find_keeper(&Site, name, kept_by, false)).transpose()?;
         Site.in_snapshot(|| retention::set(&mut Site, NewSetting { stream: name, keep_ms, keeper, shrinks_views }))?;
         if let Some(warning) = keep_ms.and_then(|keep_ms| short_keep_warning(name, keep_ms)) {

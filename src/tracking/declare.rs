@@ -83,6 +83,9 @@ pub fn track(table: Oid, options: &Options) -> Result<Tracked> {
     // No partition comes or goes meanwhile.
     partition::lock_leaves(table, pg_sys::ShareUpdateExclusiveLock)?;
     capture::write_all()?;
+    if let Some(gaining) = table::find(table)?.filter(|it| it.declarations.gaining.is_some()) {
+        scopes::gain::switch::catch_up_now(&gaining)?;
+    }
     let before = table::find(table)?;
     let tracked = match before.clone() {
         Some(blank) if blank::awaited_site(&blank)?.is_some() => {

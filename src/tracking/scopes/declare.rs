@@ -100,20 +100,18 @@ pub fn scoping(
 }
 
 pub fn declare(table: Oid, stream: &str, scoping: &Scoping) -> Result<()> {
-    let streams = catalog::current_streams()?;
-    let taken = streams.iter().find(|one| catalog::group_of(&one.name) == Some(&scoping.group));
+    let streams = catalog::known_streams()?;
+    let taken = streams.iter().find(|one| catalog::group_of(one) == Some(&scoping.group));
     if let Some(taken) = taken.filter(|_| catalog::scoped_with("group", &scoping.group).is_ok_and(|all| all.is_empty()))
     {
-        return Err(unfit(table, &format!("stream \"{}\" is no scope", taken.name))?
-            .hint("Choose another group.")
-            .into());
+        return Err(unfit(table, &format!("stream \"{taken}\" is no scope"))?.hint("Choose another group.").into());
     }
     if stream.contains('/') {
         return Err(unfit(table, "the name of its stream has a slash")?.hint("Give it the option stream.").into());
     }
     // Links stop carrying the table's own stream.
     transaction::with(|t| t.peers_changed = true);
-    let entry = serde_json::json!({ "stream": stream, "group": scoping.group, "parent": scoping.parent });
+    let entry = serde_json::json!({ "stream": stream, "group": scoping.group, "parent": scoping.parent, "gained": scoping.gained.is_some() });
     catalog::define_for_table(catalog::SCOPES_LISTED, catalog::SCOPES_KEY, &entry)?;
     catalog::define_for_table(TABLE_SCOPED, stream, scoping)
 }
@@ -174,8 +172,12 @@ pub fn refuse_unfit(tracked: &Tracked) -> Result<()> {
 
 /// Runs after ALTER TABLE. `computed` are the columns whose values USING has replaced.
 pub fn after_migration(before: &Tracked, now: &Tracked, computed: &[String]) -> Result<()> {
+    // A dump may be older than the scopes.
+    if now.is_blank() {
+        return Ok(());
+    }
     refuse_unfit(now)?;
-    let Some((old, new)) = before.scope_column().zip(now.scope_column()).filter(|_| !now.is_blank()) else {
+    let Some((old, new)) = before.scope_column().zip(now.scope_column()) else {
         return Ok(());
     };
     if computed.contains(&new.name) || !old.prints_like(new) {

@@ -6,7 +6,7 @@ setup
     CREATE TABLE IF NOT EXISTS sale (id serial PRIMARY KEY, shop text);
     CREATE TABLE IF NOT EXISTS item (id serial PRIMARY KEY, sale int REFERENCES sale);
     INSERT INTO sale VALUES (1, 'north'), (2, 'south');
-    DO $$ BEGIN PERFORM gundb.track_schema(strict => true, options => '{"*": {"scope": "shop"}}'); END $$;
+    DO $$ BEGIN PERFORM gundb.track_schema(strict => true, options => jsonb_build_object('*', jsonb_build_object('scope', 'shop'))); END $$;
 }
 
 teardown { TRUNCATE sale, item; }

@@ -108,7 +108,9 @@ impl Acknowledgement {
     }
 
     fn holds(&self, dot: &Dot) -> bool {
-        self.context.covers(dot) || self.statement.holds.covers(dot)
+        // A context goes on covering a stream that its site has dropped.
+        let has_stream = || self.statement.absent.origins().all(|(_, stream)| stream != dot.stream);
+        self.context.covers(dot) && has_stream() || self.statement.holds.covers(dot)
     }
 }
 

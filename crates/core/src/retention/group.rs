@@ -5,8 +5,8 @@
 use super::RetainedLog;
 use crate::members::Members;
 use crate::sync::filter::system_stream;
-use crate::tracked::TABLE_SCOPED;
-use crate::{SiteId, StreamId, StreamName};
+use crate::tracked::{SCOPES_LISTED, TABLE_SCOPED};
+use crate::{Event, SiteId, StreamId, StreamName};
 
 /// Returns the name of the group of a stream that could be a scope. A group is its own group.
 pub fn group_of(stream: &str) -> Option<String> {
@@ -22,6 +22,13 @@ pub fn is_group(name: &str) -> bool {
 pub fn covers(name: &str, stream: &str) -> bool {
     let value = || stream.strip_prefix(name.strip_suffix("/*")?)?.strip_prefix('/');
     name == stream || value().is_some_and(|value| !value.contains('/'))
+}
+
+/// Returns true if a definition makes a stream a scope. One that a device has begun has no definition of its own.
+pub fn lists_scope(event: &Event, stream: &str) -> bool {
+    let data = serde_json::from_str::<serde_json::Value>(&event.data).unwrap_or_default();
+    let group = data.get("group").and_then(|group| group.as_str());
+    event.kind == SCOPES_LISTED && group.is_some_and(|group| covers(&format!("{group}/*"), stream))
 }
 
 /// Returns the name of a table's group, given its own stream. None if the table has no scopes.

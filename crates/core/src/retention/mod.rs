@@ -53,7 +53,7 @@ pub use closing::{ClosedHistory, Final, refuse_final};
 pub use cut_time::CutTime;
 pub use cuts::{Cuts, HISTORY_CUT, cut_to_restore, late_events, late_rows, uncovered};
 pub use gate::{Delay, Gate};
-pub use group::{covers, group_of, group_of_table, is_group};
+pub use group::{covers, group_of, group_of_table, is_group, lists_scope};
 pub use hole::{Cause, Hole, chain_before, dropped_by, next_hole, obsolete};
 pub use kept::{KeptContent, KeptState};
 pub use partial::{partial_before, unagreed_views};

@@ -8,12 +8,12 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::RetainedLog;
-use super::group::{covers, group_of, group_of_table, is_group};
+use super::group::{covers, group_of, group_of_table, is_group, lists_scope};
 use crate::forget::{DAY_MS, Log, NewEvent};
 use crate::members::Members;
 use crate::restamp::duration_text;
 use crate::sync::filter::{is_permanent, system_stream};
-use crate::tracked::TABLE_TRACKED;
+use crate::tracked::{SCOPES_KEY, TABLE_TRACKED};
 use crate::{Event, Hlc, SiteId, StreamId, as_text};
 
 /// Type of the events that state a site's retention of a stream.
@@ -232,13 +232,8 @@ pub fn is_tracked<L: Log>(log: &L, stream: &str) -> Result<bool, L::Error> {
     if log.events_of_key(system_stream(), stream, usize::MAX)?.iter().any(|event| event.kind == TABLE_TRACKED) {
         return Ok(true);
     }
-    // A scope that a device has begun has no such definition.
-    let Some(group) = group_of(stream) else { return Ok(false) };
-    let closes_group = |event: &Event| {
-        event.kind == HISTORY_CLOSED
-            && serde_json::from_str::<Closing>(&event.data).is_ok_and(|one| one.stream == group)
-    };
-    Ok(log.events_of_key(system_stream(), KEY, usize::MAX)?.iter().any(closes_group))
+    Ok(group_of(stream).is_some()
+        && log.events_of_key(system_stream(), SCOPES_KEY, usize::MAX)?.iter().any(|event| lists_scope(event, stream)))
 }
 
 /// The last setting of each site for each stream.

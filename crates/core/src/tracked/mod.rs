@@ -76,6 +76,10 @@ pub const CARRIED: &str = "gundb.Carried";
 pub const TABLE_TRACKED: &str = "TableTracked";
 /// Type of the definition that gives a table scopes.
 pub const TABLE_SCOPED: &str = "TableScoped";
+/// Type of the definition that goes with each [`TABLE_SCOPED`].
+pub const SCOPES_LISTED: &str = "ScopesListed";
+/// Key of all those definitions, so that an index finds them.
+pub const SCOPES_KEY: &str = "scoped/";
 
 /// Member of an event's data: an object with the amounts that it adds to columns.
 pub const ADD: &str = "gundb.add";

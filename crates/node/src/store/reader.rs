@@ -8,10 +8,10 @@ use std::ops::RangeInclusive;
 use gundb_core::apply::LaneHead;
 use gundb_core::forget::{Record, for_sending};
 use gundb_core::record::decode_event;
-use gundb_core::retention::{Cuts, HISTORY_CUT, Hole};
+use gundb_core::retention::{Cuts, HISTORY_CUT, Hole, lists_scope};
 use gundb_core::sync::filter::system_stream;
 use gundb_core::sync::message::Accept;
-use gundb_core::tracked::{Cut, TABLE_TRACKED};
+use gundb_core::tracked::{Cut, SCOPES_KEY, SCOPES_LISTED, TABLE_TRACKED};
 use gundb_core::{
     Chain, Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId, TransactionId,
 };
@@ -614,7 +614,9 @@ impl Snapshot for ReadSnapshot {
         };
         let (id, definers) = (StreamId::of_name(stream), self.definers()?);
         let cuts = definitions(&Cuts::key(id), HISTORY_CUT)?.into_iter().filter(|cut| definers.contains(&cut.dot.site));
-        Ok((!definitions(stream, TABLE_TRACKED)?.is_empty()).then(|| Cuts::of(id, cuts.map(|cut| cut.data))))
+        let is_history = !definitions(stream, TABLE_TRACKED)?.is_empty()
+            || definitions(SCOPES_KEY, SCOPES_LISTED)?.iter().any(|event| lists_scope(event, stream));
+        Ok(is_history.then(|| Cuts::of(id, cuts.map(|cut| cut.data))))
     }
 
     fn epochs(&self, epochs: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>, StoreError> {

@@ -16,6 +16,16 @@ use std::rc::Rc;
 
 /// Returns the problems of these tables, which are those of a group.
 pub fn problems(group: &str, tables: &[Rc<Tracked>]) -> Result<Vec<Problem>> {
+    if let Some(first) = tables.iter().find(|tracked| tracked.declarations.gaining.is_some())
+        && catalog::groups_after_backup()?.iter().any(|other| other == group)
+    {
+        let message = format!(
+            "This site is restored from before it made the scopes {group}/*, and neither shows nor sends them."
+        );
+        let call = format!("SELECT gundb.track_table({});", quote_literal(&catalog::quoted_table(first.table)?));
+        let lead = "Narrow each link again, and let the sites bring their scopes back. Then run";
+        return Ok(vec![Problem::critical(Code::OldStreamHeld, message).command(lead, call)]);
+    }
     let warning = |message| Problem::warning(Code::OldStreamHeld, message);
     let (mut due, mut readers, mut held, mut gained) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
     for tracked in tables {
@@ -46,7 +56,8 @@ pub fn problems(group: &str, tables: &[Rc<Tracked>]) -> Result<Vec<Problem>> {
         let advice =
             "Exchange events with the hub. The link must carry the tables' old streams, and at this end all scopes.";
         found.push(Problem::warning(Code::ChangesUnsent, message).figure("changes", unsent).advise(advice));
-    } else if !links.iter().any(brings_all) {
+    } else if !links.iter().any(brings_all) && gained.iter().all(|it| old_stream::unswitched_peer(it, &links).is_none())
+    {
         let drop = format!("SELECT gundb.drop_stream(name) FROM unnest({}) name;", array(held.iter()));
         let problem = warning(format!("This site still has the past of all scopes in {}.", list(&held)));
         found.push(problem.command("To remove that, run", drop));
@@ -65,10 +76,10 @@ fn outdated_sites(tables: &[Rc<Tracked>]) -> Result<Option<Problem>> {
     Ok((!names.is_empty()).then(|| Problem::critical(Code::ScopesBypassed, message).advise("Update gundb there.")))
 }
 
-/// Returns the problem of a peer that has switched, and may still write any scope through old streams.
+/// Returns the problem of a device, or of a peer that has switched, that may still write any scope through old streams.
 fn open_link(link: &LinkFilters, group: &str, tables: &[&Tracked]) -> Option<Problem> {
     let (site, taken, peer) = (link.site?, link.inward.first()?, &link.peer);
-    let switched = tables.iter().filter(|tracked| tracked.declarations.switched.contains(&site));
+    let switched = tables.iter().filter(|tracked| !old_stream::has_yet_to_switch(tracked, site));
     let narrowed = taken.within_scopes(&Vec::from_iter(switched.map(|it| (it.stream.clone(), group.to_owned()))));
     let patterns = |filter: &Filter| array(filter.patterns());
     let (taken, sent) = (patterns(&narrowed.ok().filter(|it| it != taken)?), patterns(link.outward.first()?));
@@ -77,10 +88,10 @@ fn open_link(link: &LinkFilters, group: &str, tables: &[&Tracked]) -> Option<Pro
         Some(role) => format!("SELECT gundb.grant_peer({}, {taken}, {sent}, '{accept}');", quote_literal(role)),
         None => format!("SELECT gundb.alter_peer({}, pull => {taken});", quote_literal(peer)),
     };
-    let message = format!("Peer {peer} has switched to scopes, but may still write all of them through old streams.");
+    let message = format!("Peer {peer} may still write all scopes through old streams.");
     Some(
         Problem::warning(Code::OldStreamHeld, message)
-            .command("Once all sites on that link have switched, run", statement),
+            .command("Once all sites and devices on that link write to scopes, run", statement),
     )
 }
 

@@ -8,7 +8,7 @@ use crate::log::run;
 use crate::pg::advisory;
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, as_table_owner};
-use crate::state::drop_permission;
+use crate::state::{drop_permission, transaction};
 use crate::tracking::content::Content;
 use crate::tracking::declarations::{Declarations, Gained, Scoping};
 use crate::tracking::forget::tracked_by;
@@ -116,6 +116,7 @@ fn note_switch(stream: &str, scoping: &Scoping) -> Result<()> {
         let message = "scopes need version 0.5.0 of the extension; run ALTER EXTENSION gundb UPDATE";
         return Err(Error::new(state::WRONG_STATE, message).into());
     }
+    transaction::with(|t| t.peers_changed = true);
     catalog::set_copied_events(stream, &gained.covered)
 }
 
@@ -136,6 +137,12 @@ pub fn is_due(tracked: &Tracked) -> Result<bool> {
 
 /// Switches the tables of a table's group, and copies their late events. Returns false if some of that must wait.
 pub fn catch_up(one: &Tracked) -> Result<bool> {
+    let group = one.declarations.declared_scoping().map(|it| &it.group);
+    Ok(catalog::groups_after_backup()?.iter().all(|other| Some(other) != group) && catch_up_now(one)?)
+}
+
+/// Like [`catch_up`], also at a restored hub, where a person must first look at the links.
+pub fn catch_up_now(one: &Tracked) -> Result<bool> {
     let (mut due, group) = (Vec::new(), one.declarations.declared_scoping().map_or("", |it| &it.group));
     for name in catalog::scoped_with("group", group)? {
         let Some(tracked) = tracked_by(&name)? else { continue };

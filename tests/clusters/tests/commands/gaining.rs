@@ -4,7 +4,7 @@ use super::Store;
 use super::scopes::{CONFLICTS, Firm, LINES, SALES, SCOPES, cut, heal};
 use super::world::has;
 use crate::scripted::until;
-use crate::trust::{dump, until_says};
+use crate::trust::{dump, restore, until_says};
 use gundb_clusters::Session;
 
 const SHARE: &str = r#"SELECT gundb.track_schema(options => '{"sale": {"sum": ["total"]}}')"#;
@@ -41,9 +41,14 @@ async fn shop_that_sells_cut_off_loses_no_write() {
     assert_eq!(north.value(LINES).await, "[late:north n:north]");
 
     follow_advice(&north, "still has the past of all scopes in line, sale").await;
-    follow_advice(hub, "Peer north has switched to scopes").await;
+    follow_advice(hub, "Peer north may still write all scopes").await;
     north.run("UPDATE sale SET total = 0 WHERE code = 'second'").await;
-    let second = firm.shop("second", "north").await;
+    // Its dump is older than the scopes.
+    let address = firm.at("hub").at.replace("postgres@", "");
+    let code = firm.at("hub").says(&["invite", "second", "--scope", "north", "--address", &address]);
+    hub.run("CREATE DATABASE second TEMPLATE template0").await;
+    has(firm.at("second").says(&["join", code.trim(), "--owner", "app", "--follow"]), "3 of 3");
+    let second = firm.server.connect("second").await;
     for (name, site) in [("north", &north), ("second", &second)] {
         until_says(site, SALES, "[late:north:15 n:north:0]").await;
         until(site, "SELECT gundb.sync_now('hub')").await;
@@ -58,6 +63,10 @@ async fn shop_that_sells_cut_off_loses_no_write() {
         until_says(site, problems, "[]").await;
         until(site, "SELECT sum(to_send + to_receive) = 0 FROM gundb.peer_status").await;
     }
+
+    // An order does not wait for a shop that has dropped the old stream.
+    hub.run("SELECT gundb.approve_forgetting(id) FROM gundb.forget('line', 'secret line')").await;
+    until(hub, "SELECT count(*) = 2 FROM gundb.forgotten WHERE site = 'north' AND state <> 'open'").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -115,6 +124,36 @@ async fn late_writes_neither_double_a_restored_row_nor_reach_a_forgotten_or_late
     }
     until_says(hub, SALES, "[n:north:1 restored:north:111 reused:north:0 secret:south:1]").await;
     until_says(&north, SALES, "[n:north:1 restored:north:111 reused:north:0]").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn hub_that_is_restored_with_its_wide_grants_sends_no_scope_until_it_is_told() {
+    let firm = Firm::new(SHARE).await;
+    let north = firm.shop("north", "north").await;
+    let narrow = "SELECT gundb.grant_peer('gundb_north', '{*, !*/*, */north}', '{*, !*/*, */north}')";
+    firm.hub.run("SELECT gundb.grant_peer('gundb_north')").await;
+    cut(&north).await;
+    let code = firm.hub.value("SELECT gundb.recovery_code()").await;
+    let backup = dump(&firm.server, "hub");
+    firm.hub.run(&format!("{narrow}; {SCOPES}")).await;
+    heal(&north).await;
+    until_says(&north, SALES, "[n:north:1]").await;
+    cut(&north).await;
+    north.run("DELETE FROM line; UPDATE sale SET total = 5").await;
+    north.run("DROP DATABASE hub (FORCE)").await;
+    north.run("CREATE DATABASE hub TEMPLATE template0").await;
+    restore(&firm.server, "hub", &backup);
+    let hub = &firm.server.connect("hub").await;
+    hub.run(&format!("SELECT gundb.join('{code}')")).await;
+    hub.run("SELECT gundb.take_over()").await;
+    heal(&north).await;
+    until_says(hub, HEALTH, "restored from before it made the scopes").await;
+    until(&north, "SELECT bool_or('!scope/*' = ANY (their_push)) FROM gundb.peer_state").await;
+    hub.run(&format!("{narrow}, gundb.track_table('sale')")).await;
+    until_says(hub, SALES, "[n:north:5 secret:south:1]").await;
+    assert_eq!(hub.value(LINES).await, "[secret line:south]");
+    hub.run("UPDATE sale SET total = total + 1").await;
+    until_says(&north, SALES, "[n:north:6]").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
