@@ -202,6 +202,11 @@ impl Store for Database {
         if catalog::keeps_signatures()? { keyring::read(|keys| signer.sign(keys, page)) } else { Ok(()) }
     }
 
+    /// The configurations of this site's links leave those streams out already.
+    fn scoped_tables(&self) -> Vec<(String, String)> {
+        Vec::new()
+    }
+
     fn is_database(&self) -> bool {
         true
     }

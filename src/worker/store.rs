@@ -139,6 +139,11 @@ impl Store for Transactions {
         transaction(|| Database::default().sign(signer, page))
     }
 
+    /// The configurations of this site's links leave those streams out already.
+    fn scoped_tables(&self) -> Vec<(String, String)> {
+        Vec::new()
+    }
+
     fn is_database(&self) -> bool {
         true
     }
