@@ -15,6 +15,7 @@ use crate::state::shared;
 use gundb_core::apply::Verdict;
 use gundb_core::page::LaneKey;
 use gundb_core::retention::{Cuts, Hole, RetainedLog, Window, is_tracked};
+use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::Accept;
 use gundb_core::sync::transfer::{Change, Transfers};
 use gundb_core::{Clock, Dot, Epoch, EpochRecord, Event, Hlc, Run, Seq, SiteId, StreamId};
@@ -203,8 +204,8 @@ impl Store for Database {
     }
 
     /// The configurations of this site's links leave those streams out already.
-    fn scoped_tables(&self) -> Vec<(String, String)> {
-        Vec::new()
+    fn narrowed(&self, push: Filter, _peer: &str) -> Result<Filter> {
+        Ok(push)
     }
 
     fn is_database(&self) -> bool {

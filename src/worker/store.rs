@@ -7,6 +7,7 @@ use crate::worker::transaction::{TransactionError, transaction};
 use gundb_core::apply::Verdict;
 use gundb_core::report::{HeldReport, Report};
 use gundb_core::retention::Window;
+use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::Accept;
 use gundb_core::sync::transfer::{Change, Transfers};
 use gundb_core::{Clock, Epoch, SiteId, StreamId};
@@ -140,8 +141,8 @@ impl Store for Transactions {
     }
 
     /// The configurations of this site's links leave those streams out already.
-    fn scoped_tables(&self) -> Vec<(String, String)> {
-        Vec::new()
+    fn narrowed(&self, push: Filter, _peer: &str) -> Result<Filter, Self::Error> {
+        Ok(push)
     }
 
     fn is_database(&self) -> bool {

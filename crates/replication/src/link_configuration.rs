@@ -80,7 +80,7 @@ impl LinkConfiguration {
     pub fn session_hello<S: Store + ?Sized>(&self, store: &S, peer: &str, now_ms: u64) -> Result<Hello, S::Error> {
         // The record comes first: a transaction that is completed meanwhile is then in the clock.
         let transfers = store.transfers(peer)?.map(Box::new);
-        Ok(Hello { transfers, ..self.hello(store, now_ms)? })
+        Ok(Hello { transfers, push: store.narrowed(self.push.clone(), peer)?, ..self.hello(store, now_ms)? })
     }
 }
 

@@ -14,6 +14,7 @@ use crate::{BundleBuffer, ConfiguredLink};
 use gundb_core::apply::Verdict;
 use gundb_core::report::Link;
 use gundb_core::retention::Window;
+use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::sync::transfer::{Change, OutOfStep, Transfers};
 use gundb_core::{Chain, Clock, Dot, Epoch, Run, SiteId, StreamId};
@@ -139,9 +140,9 @@ pub trait Store {
         Ok(None)
     }
 
-    /// Returns the own streams of the tables that have scopes, each with its group.
-    fn scoped_tables(&self) -> Vec<(String, String)> {
-        Vec::new()
+    /// Returns the filter for the peer of an [`Origin`], without the streams that [`Filter::within_scopes`] withholds.
+    fn narrowed(&self, push: Filter, _peer: &str) -> Result<Filter, Self::Error> {
+        Ok(push)
     }
 
     /// Returns [`Window::all`] of this site.

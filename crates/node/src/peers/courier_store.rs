@@ -106,7 +106,8 @@ impl<'a> LocalCourierStore<'a> {
 impl CourierStore for LocalCourierStore<'_> {
     fn hello(&self, now_ms: u64) -> Result<Hello, StoreError> {
         let recovery = self.store.recovery(&self.origin.peer, self.origin.accept)?;
-        Ok(recovery::announce(self.configuration.hello(self.store, now_ms)?, recovery))
+        let push = self.store.narrowed(self.configuration.push.clone(), &self.origin.peer)?;
+        Ok(recovery::announce(Hello { push, ..self.configuration.hello(self.store, now_ms)? }, recovery))
     }
 
     fn last_hello(&self) -> Result<Option<Hello>, StoreError> {

@@ -89,7 +89,7 @@ pub fn run(edge: &Edge, check: Check, peers: &Peers, now_ms: u64) -> Result<Find
             let (_, lanes, runs, _) = Figures::of(&edge.clock());
             judged(Facts::Clocks { lanes, runs })
         }
-        Check::Rebuild => with_stale_readers(edge, judged(views(edge)?))?,
+        Check::Rebuild => with_old_streams(edge, judged(views(edge)?))?,
         Check::SelfCheck => {
             self_check::finding(&edge.checked()?, now_ms, edge.self_check_interval.as_millis() as u64, Tool::Shell)
         }
@@ -210,15 +210,21 @@ fn views(edge: &Edge) -> Result<Facts> {
     })
 }
 
-/// Adds the views and consumers of streams whose tables have scopes.
-fn with_stale_readers(edge: &Edge, usual: Finding) -> Result<Finding> {
+/// Adds the problems of streams whose tables have scopes.
+fn with_old_streams(edge: &Edge, usual: Finding) -> Result<Finding> {
     let shown = edge.shown();
     let views = shown.views.0.values().map(|view| (format!("View \"{}\"", view.name), view.definition.stream.clone()));
     let consumers = edge.positions()?.into_iter().map(|(name, stream, _)| (format!("Consumer \"{name}\""), stream));
-    let stale = Vec::from_iter(views.chain(consumers).filter_map(|(reader, stream)| {
-        let (_, group) = shown.definitions.scoped_tables.iter().find(|(own, _)| *own == stream)?;
+    let mut stale = Vec::from_iter(views.chain(consumers).filter_map(|(reader, stream)| {
+        let group = &shown.definitions.scoped_tables.iter().find(|table| table.stream == stream)?.group;
         let message = format!("{reader} misses changes, since the table of stream \"{stream}\" has scopes.");
         Some(Problem::warning(Code::OldStreamHeld, message).advise(format!("Read \"{group}/VALUE\" instead.")))
+    }));
+    let held = edge.surplus_old_streams()?;
+    stale.extend((!held.is_empty()).then(|| {
+        let message = format!("This site may still have the past of all scopes in {}.", held.join(", "));
+        let advice = "Append only to scopes. Once the hub has all events of this site, join anew with an empty store.";
+        Problem::warning(Code::OldStreamHeld, message).advise(advice)
     }));
     Ok(if stale.is_empty() { usual } else { Finding::of(Check::Rebuild, [usual.problems, stale].concat(), "") })
 }

@@ -48,8 +48,21 @@ pub struct Definitions {
     pub has_revocations: bool,
     /// True if any site has ever set a retention, or closed a history.
     pub has_retention: bool,
-    /// The own streams of the tables that have scopes, each with its group.
-    pub scoped_tables: Vec<(String, String)>,
+    /// The tables that have scopes.
+    pub scoped_tables: Vec<ScopedTable>,
+}
+
+/// A table with scopes.
+#[derive(Debug, Clone)]
+pub struct ScopedTable {
+    /// Its own stream.
+    pub stream: String,
+    /// The first half of its scopes' names.
+    pub group: String,
+    /// The site that has declared them.
+    pub hub: SiteId,
+    /// True if the table was shared without scopes before.
+    pub has_gained: bool,
 }
 
 #[derive(Debug)]
@@ -162,8 +175,9 @@ impl Definitions {
                 self.missing.insert(name.as_str().to_owned());
             }
             TABLE_SCOPED if counts => {
-                let group = data.get("group").and_then(Value::as_str);
-                self.scoped_tables.extend(group.map(|group| (key.to_owned(), group.to_owned())));
+                let group = data.get("group").and_then(Value::as_str).map(str::to_owned);
+                let (stream, hub, has_gained) = (key.to_owned(), event.dot.site, !data["gained"].is_null());
+                self.scoped_tables.extend(group.map(|group| ScopedTable { stream, group, hub, has_gained }));
             }
             TABLE_TRACKED => {
                 if let (Some(stream), Ok(layout)) = (self.streams.get_mut(key), Layout::deserialize(&data)) {

@@ -26,7 +26,7 @@
 //! | `forget` | orders to forget, and acknowledgements |
 //! | `retention`, `dropped_keys` | dropping of old events; their numbers by key |
 //! | `keys` | this site's key, those of others, invitations and revocations |
-//! | `links` | the configured peers and grants |
+//! | `links`, `old_streams` | the configured peers and grants; what they withhold of tables with scopes |
 //! | `signatures` | proofs of events |
 //! | `reports` | reports of other sites |
 //! | `lazy_file` | a file that grows only as far as it is written |
@@ -56,6 +56,7 @@ pub mod keys;
 mod lazy_file;
 mod links;
 pub(crate) mod meta_keys;
+mod old_streams;
 mod page;
 mod read;
 #[doc(hidden)]

@@ -8,6 +8,7 @@ use gundb_core::apply::Verdict;
 use gundb_core::bundle::{Part, WireLimits, decode_bundle, decode_hello, encode_hello};
 use gundb_core::report::Link;
 use gundb_core::retention::Window;
+use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::sync::transfer::{Change, Transfers};
 use gundb_core::{Chain, Clock, Dot, Epoch, StreamId};
@@ -146,8 +147,8 @@ impl Store for Edge {
         Ok(Some(self.read_keys(|keys| Announcement::of(keys))?))
     }
 
-    fn scoped_tables(&self) -> Vec<(String, String)> {
-        self.shown().definitions.scoped_tables.clone()
+    fn narrowed(&self, push: Filter, peer: &str) -> Result<Filter, StoreError> {
+        Ok(self.without_old_streams(push, peer)?)
     }
 
     fn windows(&self) -> Result<Vec<Window>, StoreError> {

@@ -21,7 +21,7 @@ use gundb_core::bundle::{
 };
 use gundb_core::sync::message::{Hello, Mismatch, Receipt, Refused};
 use gundb_core::{Clock, Epoch, StreamId};
-use gundb_trust::{AuthMethod, Denial};
+use gundb_trust::AuthMethod;
 
 /// The server end of one connection.
 #[derive(Debug)]
@@ -156,8 +156,7 @@ impl ServerSession {
         // Two sites may connect under one name.
         let origin = Origin { peer: format!("{}/{}", self.origin.peer, theirs.site), ..self.origin.clone() };
         let mine = self.configuration.session_hello(store, &origin.peer, now_ms).map_err(SessionError::Store)?;
-        let push = mine.push.within_scopes(&store.scoped_tables()).map_err(|why| Denial::invalid(why.to_string()))?;
-        let mine = arrival.greet(Hello { push, ..mine });
+        let mine = arrival.greet(mine);
         let Hellos { mine, theirs, answer } =
             Hellos::new(store, mine, theirs, &self.limits).map_err(SessionError::Store)?;
         self.begin_as(origin, &mine, theirs)?;

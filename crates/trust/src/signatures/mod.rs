@@ -25,5 +25,5 @@ pub use declaration::{
     History, SigningKey, declaration_id, has_lost_secret, has_secret, signing_key, stored_signing_key,
 };
 pub use health::peer_name;
-pub use policy::{accept_key, are_required, new_hellos, set_required};
+pub use policy::{accept_key, are_required, first_inviter, new_hellos, set_required};
 pub use proof::{BLOCK, Hash, LaneProof, Leaf, START, block_of, context, lane_of, outline_hash};

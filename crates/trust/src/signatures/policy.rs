@@ -82,6 +82,12 @@ pub(crate) fn inviter<K: Keyring>(keyring: &K, register: &Register) -> Result<Op
     Ok(met.find(|one| one.key.iter().chain(&one.former).any(|key| key.fingerprint() == inviter)).map(|one| one.site))
 }
 
+/// Returns the site that first invited this one, also under an earlier release.
+pub fn first_inviter<K: Keyring>(keyring: &K) -> Result<Option<SiteId>, K::Error> {
+    let register = Register::read(keyring)?;
+    Ok(inviter(keyring, &register)?.or_else(|| earlier_inviter(&register).map(|(site, _)| site)))
+}
+
 /// Returns the site that invited this one under an earlier release, which kept no note, and the change that notes it.
 pub(super) fn earlier_inviter(register: &Register) -> Option<(SiteId, Change)> {
     let inviter = register.admitted().filter(|admission| admission.data.site == register.own).last()?.dot.site;

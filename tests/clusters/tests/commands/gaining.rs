@@ -6,6 +6,7 @@ use super::world::has;
 use crate::scripted::until;
 use crate::trust::{dump, restore, until_says};
 use gundb_clusters::Session;
+use gundb_clusters::daemon::output;
 
 const SHARE: &str = r#"SELECT gundb.track_schema(options => '{"sale": {"sum": ["total"]}}')"#;
 const HEALTH: &str = "SELECT message FROM gundb.health";
@@ -173,8 +174,46 @@ async fn device_that_never_switches_goes_on_writing_and_can_read_its_scope() {
     }
     until_says(&firm.hub, SALES, "t:north:7").await;
     till.says(&["sync", "--once"]);
-    let health = gundb_clusters::daemon::output(&till.at, &["health"]);
-    has(String::from_utf8(health.stdout).unwrap(), "View \"stale\" misses changes");
+    let health = output(&till.at, &["health"]);
+    for problem in ["View \"stale\" misses changes", "past of all scopes"] {
+        has(String::from_utf8(health.stdout.clone()).unwrap(), problem);
+    }
+    // A narrow link of its own carries the scope, and nothing of the old stream.
+    let kiosk = firm.server.database("kiosk").await;
+    kiosk.run("SELECT gundb.grant_peer('postgres', accept => 'any')").await;
+    till.says(&["peer", "add", "kiosk", &firm.at("kiosk").at, "--push", "*,!*/*,*/north"]);
+    till.says(&["sync", "--once"]);
+    until(&kiosk, r#"SELECT to_regclass('tracked."scope/north"') IS NOT NULL"#).await;
+    until(&kiosk, r#"SELECT count(DISTINCT key) = 3 FROM tracked."scope/north""#).await;
+    assert!(!dump(&firm.server, "kiosk").contains("secret code"));
     till.says(&["view", "create", "sales", "scope/north", total, "--key", "@row", "--filter", "@table = 'sale'"]);
     assert_eq!(Vec::from_iter(till.says(&["view", "show", "sales"]).split_whitespace()).join(" "), "row total n 1 t 7");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn stick_has_nothing_of_other_scopes_or_of_old_streams() {
+    let firm = Firm::new(SHARE).await;
+    firm.hub.run(SCOPES).await;
+    let [directory, stick] = [(); 2].map(|()| tempfile::TempDir::new().unwrap());
+    let (hub, address) = (firm.at("hub"), format!("file://{}", stick.path().display()));
+    let till = Store { at: directory.path().join("till").display().to_string() };
+    let code = hub.says(&["invite", "till", "--scope", "north", "--address", &address]);
+    hub.says(&["sync", "--once"]);
+    till.says(&["join", code.trim(), "--address", &address]);
+    let mut imported = 0;
+    for _ in 0..3 {
+        firm.hub.run("UPDATE sale SET total = total + 1").await;
+        hub.says(&["sync", "--once"]);
+        // An import by hand passes no filter. The till cannot open the files that it has sealed for the hub.
+        let files = std::process::Command::new("find").arg(stick.path()).args(["-type", "f"]).output().unwrap();
+        for file in String::from_utf8(files.stdout).unwrap().lines() {
+            imported += u32::from(output(&till.at, &["bundle", "import", file]).status.success());
+        }
+        till.says(&["sync", "--once"]);
+    }
+    assert!(imported > 0);
+    has(till.says(&["read", "scope/north"]), "sale/n");
+    for stream in ["scope/south", "sale", "line"] {
+        assert!(!String::from_utf8(output(&till.at, &["read", stream]).stdout).unwrap().contains("secret"), "{stream}");
+    }
 }
