@@ -74,6 +74,8 @@ pub struct Changes {
 struct Progress {
     /// Numbers of the notes that are not events yet, for each table that has any.
     unwritten: BTreeMap<u32, Range<usize>>,
+    /// The histories of the scopes that these notes may go to, each with one of its tables.
+    scopes: BTreeMap<u32, pg_sys::Oid>,
     /// The command before which this transaction's rows are in events already.
     written_before: Option<CommandId>,
     /// Earlier commands for tables that a statement was still changing.
@@ -97,6 +99,7 @@ impl Changes {
         partitions: Partitions::NONE,
         progress: Progress {
             unwritten: BTreeMap::new(),
+            scopes: BTreeMap::new(),
             written_before: None,
             exceptions: Vec::new(),
             is_trigger_queued: false,
@@ -111,6 +114,15 @@ impl Changes {
     /// Returns the tables with changes that are not events yet.
     pub fn tables(&self) -> impl Iterator<Item = pg_sys::Oid> {
         self.progress.unwritten.keys().copied().map(pg_sys::Oid::from)
+    }
+
+    /// Returns the histories of the scopes with changes that are not events yet, each after one of its tables.
+    pub fn scopes(&self) -> Vec<(pg_sys::Oid, pg_sys::Oid)> {
+        self.progress.scopes.iter().map(|(history, table)| (*table, (*history).into())).collect()
+    }
+
+    pub fn add_scope(&mut self, table: pg_sys::Oid, history: pg_sys::Oid) {
+        self.progress.scopes.insert(history.to_u32(), table);
     }
 
     /// Returns the notes of a table that are not events yet.
@@ -146,6 +158,9 @@ impl Changes {
 
     /// Takes the changes out, to write them as events.
     pub fn take(&mut self, is_in_subtransaction: bool, except: &[pg_sys::Oid]) -> Vec<(pg_sys::Oid, TableChanges)> {
+        if except.is_empty() {
+            self.progress.scopes.clear();
+        }
         let taken = self.progress.unwritten.extract_if(.., |table, _| !except.contains(&pg_sys::Oid::from(*table)));
         let changes = |(table, Range { start, .. }): (u32, Range<usize>)| {
             let changes = match is_in_subtransaction {

@@ -153,9 +153,10 @@ fn may_look_up_names(tracked: &Tracked) -> Result<bool> {
     if tracked.is_divided() || tracked.columns.iter().any(|column| !PLAIN.contains(&column.kind)) {
         return Ok(true);
     }
+    let history = tracked.stream_table()?;
     // The lock keeps the answer true.
-    catalog::lock(tracked.stream_table()?, pg_sys::RowExclusiveLock)?;
-    commit_trigger::may_run_user_code(tracked)
+    catalog::lock(history, pg_sys::RowExclusiveLock)?;
+    commit_trigger::may_run_user_code(tracked, history)
 }
 
 /// A table with its changes.

@@ -75,12 +75,14 @@ fn write_finished() -> Result<()> {
 /// table. Returns true if one has anything else of a user's by now, such as a new view.
 fn refuse_new_triggers() -> Result<bool> {
     let mut has_user_code = false;
-    for changed in transaction::with(|t| t.changes.tables().collect::<Vec<_>>()) {
+    let (tables, scopes) = transaction::with(|t| (Vec::from_iter(t.changes.tables()), t.changes.scopes()));
+    let scopes = scopes.into_iter().map(|(table, history)| (table, Some(history)));
+    for (changed, scope) in tables.into_iter().map(|table| (table, None)).chain(scopes) {
         let Some(tracked) = table::find(changed)? else { continue };
-        let history = tracked.stream_table()?;
+        let history = scope.map_or_else(|| tracked.stream_table(), Ok)?;
         // The lock keeps the answer true.
         catalog::lock(history, pg_sys::RowExclusiveLock)?;
-        if !commit_trigger::may_run_user_code(&tracked)? {
+        if !commit_trigger::may_run_user_code(&tracked, history)? {
             continue;
         }
         has_user_code = true;

@@ -11,13 +11,19 @@ use crate::catalog;
 use crate::error::Result;
 use crate::pg::relation::cells;
 use crate::state::{stream, transaction};
-use crate::tracking::table::Tracked;
+use crate::tracking::table::{Part, Tracked};
 use pgrx::pg_sys;
 
 /// Queues the trigger if the events of this table need it.
 pub fn queue_for(tracked: &Tracked) -> Result<()> {
-    let is_needed = !transaction::with(|t| t.changes.is_trigger_queued()) && may_run_user_code(tracked)?;
-    if is_needed { queue() } else { Ok(()) }
+    if transaction::with(|t| t.changes.is_trigger_queued()) {
+        return Ok(());
+    }
+    let history = tracked.stream_table()?;
+    if tracked.part != Part::Own {
+        transaction::with(|t| t.changes.add_scope(tracked.table, history));
+    }
+    if may_run_user_code(tracked, history)? { queue() } else { Ok(()) }
 }
 
 /// Queues the trigger if the transaction has changes that are not events yet.
@@ -30,14 +36,13 @@ pub fn queue() -> Result<()> {
     Ok(())
 }
 
-/// Returns true if a table's events may reach a trigger, constraint, index or reducer of a user's.
-pub fn may_run_user_code(tracked: &Tracked) -> Result<bool> {
+/// Returns true if a table's events in a history may reach a trigger, constraint, index or reducer of a user's.
+pub fn may_run_user_code(tracked: &Tracked, history: pg_sys::Oid) -> Result<bool> {
     const LOCK: i32 = pg_sys::AccessShareLock as i32;
     // A row whose CRDT value was replaced is written again.
     if !tracked.crdts.is_empty() {
         return Ok(true);
     }
-    let history = tracked.stream_table()?;
     if let Some(known) = stream::known(history).and_then(|stream| stream.has_user_code.get().copied()) {
         return Ok(known);
     }

@@ -201,3 +201,19 @@ async fn console_settles_a_conflict_within_a_scope() {
     assert_eq!(browser.run(&keep, &cookie).status, 200);
     until(&north, "SELECT count(*) = 0 FROM gundb.conflict").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn transaction_runs_again_if_its_scope_gets_a_trigger_meanwhile() {
+    let firm = Firm::new(SCOPES).await;
+    let (hub, other) = (&firm.hub, firm.server.connect("hub").await);
+    let sell = "UPDATE sale SET total = total + 1 WHERE id = 'n'";
+    hub.run(&format!("BEGIN; {sell}")).await;
+    let audit = r#"CREATE SEQUENCE audits;
+        CREATE FUNCTION audit() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER
+            AS $$ BEGIN PERFORM nextval('public.audits'); RETURN NULL; END $$;
+        CREATE TRIGGER audit AFTER INSERT ON tracked."scope/north" FOR EACH ROW EXECUTE FUNCTION audit()"#;
+    other.run(audit).await;
+    assert_eq!(hub.refusal("COMMIT").await, "40001");
+    hub.run(sell).await;
+    assert_eq!(hub.number("SELECT currval('audits')").await, 1);
+}
