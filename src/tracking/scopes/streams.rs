@@ -71,20 +71,30 @@ pub fn create(name: &str, table: Oid) -> Result<Oid> {
         let place = QualifiedName { schema: SCHEMA.to_owned(), table: name.to_owned() };
         let history = as_table_owner(table, || catalog::create_stream_table(name, &place, StreamKind::History))?;
         as_owner(|| catalog::declare_stream(name, false))?;
-        if catalog::tracked_at(name)?.is_none() {
-            // By this, all sites treat the stream as a history, also those of 0.4.0. It is no layout.
-            catalog::define_for_table(TABLE_TRACKED, name, &serde_json::json!({ "scope": true }))?;
-        }
+        define_as_history(name)?;
         let comes_back = catalog::take_stream(name)?;
         transaction::with(|t| t.peers_changed |= comes_back);
         adopt(history, name, table).map(|()| history)
     })
 }
 
+/// Makes all sites treat a scope as a history, also those of 0.4.0. The definition is no layout.
+fn define_as_history(name: &str) -> Result<()> {
+    if catalog::tracked_at(name)?.is_some() {
+        return Ok(());
+    }
+    catalog::define_for_table(TABLE_TRACKED, name, &serde_json::json!({ "scope": true }))
+}
+
 /// Gives the new table of a stream that has arrived to its tracked tables, if it is a scope of any.
 pub fn adopt_arrived(history: Oid, name: &str) -> Result<()> {
     let tables = if catalog::scoped_in(name)?.is_empty() { Vec::new() } else { part::tables_in(name)? };
-    tables.first().map_or(Ok(()), |table| adopt(history, name, *table))
+    let Some(&table) = tables.first() else { return Ok(()) };
+    if part::find(table, name)?.map_or(Ok(false), |part| is_hub(&part))? {
+        // A device may have begun the scope.
+        define_as_history(name)?;
+    }
+    adopt(history, name, table)
 }
 
 /// Makes the streams of a table's scopes follow its row security, and perhaps its owner.

@@ -161,6 +161,12 @@ impl Setting {
         Ok(site_of_peer(name)?.map(found))
     }
 
+    /// Returns true if this only adds the keeper's site to another setting, so that it is no new choice of the owner.
+    fn completes(&self, other: &Setting) -> bool {
+        let keeper = self.keeper.clone().map(|keeper| Keeper { site: None, ..keeper });
+        self != other && Setting { keeper, ..self.clone() } == *other
+    }
+
     /// Returns the time between two acknowledgements of the sites on which the setting relies.
     pub fn pause_ms(&self) -> Option<u64> {
         self.keep_ms.map(pause_ms)
@@ -274,7 +280,8 @@ impl Settings {
         let mut all = BTreeMap::<_, (Setting, Event)>::new();
         let mut formerly_old = BTreeMap::new();
         for ((site, name), (setting, event)) in events.into_iter().filter_map(entry) {
-            let of_site = all.range((site, String::new())..).take_while(|((of, _), _)| *of == site && is_group(&name));
+            let resets = is_group(&name) && all.get(&(site, name.clone())).is_none_or(|it| !setting.completes(&it.0));
+            let of_site = all.range((site, String::new())..).take_while(|((of, _), _)| *of == site && resets);
             let scopes = of_site.filter(|((_, stream), _)| *stream != name && covers(&name, stream));
             let scopes = Vec::from_iter(scopes.map(|(_, (scope, _))| scope.after(&setting)));
             for new in scopes.into_iter().chain([setting]) {

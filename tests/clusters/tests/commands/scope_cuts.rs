@@ -116,9 +116,9 @@ async fn scope_behind_a_gap_arrives_once_that_is_accepted() {
     let (hub, shop) = (&firm.hub, firm.shop("district", "north,west").await);
     shop.run("SELECT gundb.alter_peer('hub', pull => '{*, !*/west}')").await;
     until(&shop, "SELECT gundb.sync_now('hub')").await;
-    hub.run(&format!("{CLOSE}; SELECT gundb.set_retention('scope/*', '1 s'); INSERT INTO sale VALUES ('w', 'west')"))
-        .await;
+    hub.run("INSERT INTO sale VALUES ('w', 'west')").await;
     sell(hub).await;
+    hub.run(&format!("{CLOSE}; SELECT gundb.set_retention('scope/*', '1 s')")).await;
     has_dropped(hub, "west").await;
     shop.run("SELECT gundb.alter_peer('hub', pull => '{*}')").await;
     until_says(&shop, HEALTH, "CRITICAL This site lacks events of stream scope/west").await;
@@ -172,4 +172,41 @@ async fn scope_stays_until_a_peer_has_its_orders_to_forget() {
     assert_eq!(north.refusal("SELECT gundb.drop_stream('scope/north')").await, "55000");
     heal(&north).await;
     north.run("SELECT gundb.drop_stream('scope/north')").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn own_retention_of_a_scope_outlasts_the_first_answer_of_its_groups_keeper() {
+    let firm = Firm::new(SCOPES).await;
+    let (hub, archive) = (&firm.hub, firm.server.database("archive").await);
+    archive.run("SELECT gundb.grant_peer('postgres', accept => 'any')").await;
+    hub.run(CLOSE).await;
+    hub.run(&format!(
+        "SELECT gundb.add_peer('archive', '{}');
+         SELECT gundb.set_retention('sale', '1 day', 'archive'); SELECT gundb.set_retention('scope/north', '9 days')",
+        firm.at("archive").at
+    ))
+    .await;
+    until(hub, "SELECT count(data->'keeper'->>'site') > 0 FROM gundb.definition").await;
+    assert_eq!(hub.value("SELECT keep = '9 days' FROM gundb.retention WHERE stream = 'scope/north'").await, "t");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn scope_that_a_device_begins_is_a_history_and_is_cut() {
+    let firm = Firm::new(SCOPES).await;
+    let (hub, directory) = (&firm.hub, tempfile::TempDir::new().unwrap());
+    let till = Store { at: directory.path().join("till").display().to_string() };
+    till.says(&["join", &firm.invite("till", "west")]);
+    till.says(&["stream", "create", "scope/west"]);
+    // The last event of a lane is never dropped.
+    for (kind, data) in [("Inserted", r#"{"total": 1}"#), ("Updated", r#"{"code": "w"}"#)] {
+        till.says(&["append", "scope/west", kind, "--key", "sale/w", "--data", data]);
+    }
+    till.says(&["sync", "--once"]);
+    until_says(hub, SALES, "w:west:1").await;
+    // Without this, a site of 0.4.0 would drop its events as those of a plain stream.
+    until(hub, "SELECT count(*) = 1 FROM gundb.definition WHERE key = 'scope/west' AND type = 'TableTracked'").await;
+    sell(hub).await;
+    hub.run(&format!("SELECT gundb.retire_site('till'); {CLOSE}; SELECT gundb.set_retention('sale', '1 s')")).await;
+    has_dropped(hub, "west").await;
+    shows(hub, "[n:north:21 secret:south:21 w:west:21]", "[n:north secret line:south]").await;
 }
