@@ -5,9 +5,9 @@
 use crate::catalog;
 use crate::error::{Error, Result, internal, state};
 use crate::log::run;
-use crate::pg::advisory;
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, as_table_owner};
+use crate::pg::{advisory, boundary};
 use crate::state::{drop_permission, transaction};
 use crate::tracking::content::Content;
 use crate::tracking::declarations::{Declarations, Gained, Scoping};
@@ -16,6 +16,7 @@ use crate::tracking::histories::with_histories;
 use crate::tracking::options::series;
 use crate::tracking::partitions::hidden;
 use crate::tracking::rows::with_relation;
+use crate::tracking::schema::drift::list;
 use crate::tracking::scopes::children::Family;
 use crate::tracking::scopes::choice::Choice;
 use crate::tracking::scopes::gain::first_rows::{self, if_valid, is_held};
@@ -163,7 +164,20 @@ pub fn catch_up_now(one: &Tracked) -> Result<bool> {
             None => copy(&tracked)?.into_iter().try_for_each(|(stream, keys)| merge::refresh(&stream, keys, None))?,
         }
     }
+    if one.declarations.gaining.is_some() && streams::is_hub(one)? {
+        warn_of_remade(&*first::reread(one)?, &held)?;
+    }
     is_due(&*first::reread(one)?).map(|is_due| !is_due)
+}
+
+fn warn_of_remade(tracked: &Tracked, returned: &[Part]) -> Result<()> {
+    let remade = tracked.parts()?.into_iter().filter(|part| !returned.contains(&part.part));
+    let names = Vec::from_iter(remade.map(|part| part.stream_name().to_owned()));
+    if names.is_empty() {
+        return Ok(());
+    }
+    let message = format!("no site has brought back {}, so the rows are those of the backup", list(&names));
+    boundary::warning_with_hint(message, "Rows that were deleted or moved since then are there again. Look for them.")
 }
 
 fn copy(tracked: &Tracked) -> Result<late::Copied> {
