@@ -214,7 +214,8 @@ impl Copier<'_> {
                 }
                 Ok(parts.into_iter().max_by_key(|(site, _)| *site == change.mark.site))
             })?;
-            if let Some((_, part)) = found {
+            let forgotten = || self.search.part_of_forgotten(parent, &key, &self.orders);
+            if let Some(part) = found.map_or_else(forgotten, |(_, part)| Ok(Some(part)))? {
                 return Ok(Target::Part(tracked.with_part(part)));
             }
         }

@@ -86,6 +86,21 @@ impl Search {
         Ok(None)
     }
 
+    /// Returns the part in which a forgotten row has begun, whose inserts the old stream no longer shows.
+    pub fn part_of_forgotten(&mut self, tracked: &Tracked, key: &str, orders: &[Record]) -> Result<Option<Part>> {
+        if let Some(first) = self.part_with(tracked, first_id(tracked, key))? {
+            return Ok(Some(first.part));
+        }
+        let stream = StreamId::of_name(&tracked.stream);
+        let of_row = orders.iter().filter(|order| order.dot.stream == stream && order.key.as_deref() == Some(key));
+        for id in catalog::ids_named_by(stream, &of_row.map(|order| order.id).collect())? {
+            if let Some(copy) = self.part_with(tracked, id)? {
+                return Ok(Some(copy.part));
+            }
+        }
+        Ok(None)
+    }
+
     /// Returns the part in which the row of an insert in the old stream has begun.
     pub fn part_of_insert(&mut self, old: &Histories, key: &str, insert: &Change) -> Result<Option<Tracked>> {
         let original = self.original(old, insert)?;

@@ -217,3 +217,26 @@ async fn stick_has_nothing_of_other_scopes_or_of_old_streams() {
         assert!(!String::from_utf8(output(&till.at, &["read", stream]).stdout).unwrap().contains("secret"), "{stream}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn late_child_of_a_forgotten_parent_is_in_that_parents_scope_at_all_sites() {
+    let firm = Firm::new(SHARE).await;
+    let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
+    cut(&north).await;
+    hub.run(SCOPES).await;
+    north.run("INSERT INTO sale VALUES ('late', 'north')").await;
+    let carry = async || {
+        for bundle in north.rows("SELECT gundb.export_bundle()").await {
+            hub.run(&format!("SELECT gundb.import_bundle('{}')", bundle[0])).await;
+        }
+    };
+    carry().await;
+    until_says(hub, SALES, "late:north").await;
+    hub.run("SELECT gundb.forget_all(key, '{sale}') FROM unnest('{n, late}'::text[]) key").await;
+    north.run("INSERT INTO line VALUES ('one', 'n'), ('two', 'late')").await;
+    carry().await;
+    until_says(hub, LINES, "[one:north secret line:south two:north]").await;
+    heal(&north).await;
+    until_says(&north, SALES, "[]").await;
+    until_says(&north, LINES, "[one:north two:north]").await;
+}
