@@ -75,7 +75,8 @@ fn write_finished() -> Result<()> {
 /// table. Returns true if one has anything else of a user's by now, such as a new view.
 fn refuse_new_triggers() -> Result<bool> {
     let mut has_user_code = false;
-    let (tables, scopes) = transaction::with(|t| (Vec::from_iter(t.changes.tables()), t.changes.scopes()));
+    let (mut tables, scopes) = transaction::with(|t| (Vec::from_iter(t.changes.tables()), t.changes.scopes()));
+    tables.retain(|table| scopes.iter().all(|(other, _)| other != table));
     let scopes = scopes.into_iter().map(|(table, history)| (table, Some(history)));
     for (changed, scope) in tables.into_iter().map(|table| (table, None)).chain(scopes) {
         let Some(tracked) = table::find(changed)? else { continue };

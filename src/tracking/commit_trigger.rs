@@ -20,7 +20,7 @@ pub fn queue_for(tracked: &Tracked) -> Result<()> {
         return Ok(());
     }
     let history = tracked.stream_table()?;
-    if tracked.part != Part::Own {
+    if matches!(tracked.part, Part::Scope(_)) {
         transaction::with(|t| t.changes.add_scope(tracked.table, history));
     }
     if may_run_user_code(tracked, history)? { queue() } else { Ok(()) }
