@@ -10,7 +10,7 @@ from storm.scopes.world import Fault, World
 def describe(worlds: Sequence[World]) -> str:
     return ", ".join(
         f"{sum(one.done[action] for one in worlds)} times {action}"
-        for action in ("move", "forget", "grant", "restore", "gain", "step", "cut")
+        for action in ("move", "forget", "grant", "restore", "gain", "step", "cut", "relay")
     )
 
 

@@ -2,9 +2,12 @@
 
 Each text in a row names the row's scope. No shop may store the text of a scope that it was never granted.
 In some lives the tables gain their scopes midway, the shops follow the hub's migrations, or the histories are cut.
+If GUNDB_RELAY names the program of a release, some lives have an edge node of that release before each shop.
 """
 
 import json
+import os
+import tempfile
 from collections import Counter
 from collections.abc import Mapping
 from enum import Enum
@@ -45,6 +48,10 @@ UPDATE app.item i SET mark = 'mark-' || shop FROM app.sale s WHERE s.id = i.sale
 ROWS = """SELECT ARRAY['sale/' || id, to_jsonb(r)::text] FROM app.sale r WHERE shop = '{0}'
 UNION ALL SELECT ARRAY['item/' || id, to_jsonb(r)::text] FROM app.item r WHERE gundb_scope = '{0}'
 UNION ALL SELECT ARRAY['tax/' || id, to_jsonb(r)::text] FROM app.tax r WHERE gundb_scope = '{0}'"""
+EXPORT = "SELECT gundb.export_bundle(%s::text[], %s::gundb.clock)"
+ACKNOWLEDGED = """SELECT count(*) FROM gundb.definition
+WHERE type = 'Acknowledged' AND site NOT IN (SELECT site FROM gundb.own_run)"""
+PENDING = "SELECT replace(key, 'app.', '') FROM gundb.table_late"
 SCOPE_OF = "SELECT shop FROM app.sale WHERE id = {0}"
 
 
@@ -68,6 +75,10 @@ class World:
         # The sites that have had the tables without scopes.
         self.earlier = self.dice.pick("earlier", ["", "", "ab", "abc"])
         self.numbers: set[tuple[str, str]] = set()
+        # A relay that never acknowledges would hold up a cut.
+        is_relayed = self.dice.chance("relay", 15) and not self.dice.chance("cut", 15)
+        self.relay = os.environ.get("GUNDB_RELAY", "") if is_relayed else ""
+        self.relays = tempfile.TemporaryDirectory(dir=servers[15].directory)
 
     def run(self) -> None:
         for name in self.earlier or self.grants:
@@ -137,10 +148,29 @@ class World:
         withheld = "[/.]" if site.name != "a" and self.has_scopes(source) else "/"
         held = f"ARRAY(SELECT name FROM gundb.stream_table WHERE name !~ '{withheld}' OR name = ANY (%s))"
         [clock] = site.admin.ask("SELECT gundb.site_clock()::text")
-        bundles = source.admin.ask(f"SELECT gundb.export_bundle({held}, %s::gundb.clock)", names, clock)
+        [streams] = source.admin.ask(f"SELECT {held}", names)
+        if self.relay and "a" in (site.name, source.name):
+            bundles = self.relayed(max(site.name, source.name), source, streams, clock)
+        else:
+            bundles = source.admin.ask(EXPORT, streams, clock)
+        [acknowledged] = site.admin.ask(ACKNOWLEDGED)
         count = sum(site.admin.ask("SELECT new FROM gundb.import_bundle(%s)", bundle)[0] for bundle in bundles)
         self.settle(site)
-        return int(count)
+        # With a history that closes after a second, sites acknowledge as often.
+        return max(0, int(count - site.admin.ask(ACKNOWLEDGED)[0] + acknowledged))
+
+    def relayed(self, shop: str, source: Site, streams: list[str], since: str) -> list[bytes]:
+        """Gives a shop's relay the new events of a site, and returns the relay's own bundles."""
+        self.done["relay"] += 1
+        store, stick = Path(self.relays.name, shop), Path(tempfile.mkdtemp(dir=self.relays.name))
+        relay = [self.relay, "--store", str(store)]
+        if not store.exists():
+            run_program([*relay, "init", "--name", f"relay-{shop}"])
+        for bundle in source.admin.ask(EXPORT, streams, run_program([*relay, "clock"]).strip()):
+            (stick / "in").write_bytes(bundle)
+            run_program([*relay, "bundle", "import", str(stick / "in")])
+        run_program([*relay, "bundle", "export", str(stick), "--streams", ",".join(streams), "--since", since])
+        return [file.read_bytes() for file in sorted(stick.glob("*.gundb"))]
 
     def settle(self, site: Site) -> None:
         wait_until(lambda: not site.admin.ask("SELECT 1 FROM gundb.staged"), "a bundle is stored")
@@ -263,7 +293,11 @@ class World:
             for scope in site.app.ask(SCOPE_OF.format(key)):
                 stream, prefix = (f"scope/{scope}", "app.sale/") if self.has_scopes(site) else ("app.sale", "")
                 updates = f"""tracked."{stream}" WHERE key = '{prefix}{key}' AND type = 'Updated'"""
-                self.write(site, f"SELECT gundb.revert('{stream}', ARRAY[id]) FROM {updates} LIMIT 1")
+                try:
+                    self.write(site, f"SELECT gundb.revert('{stream}', ARRAY[id]) FROM {updates} LIMIT 1")
+                except psycopg.errors.ObjectNotInPrerequisiteState as refusal:
+                    if self.done["revert"] == 1 or "is already reverted" not in str(refusal):
+                        raise
 
     def grant(self, site: Site, dice: Dice) -> None:
         self.grants[site.name].add(dice.pick("scope", SCOPES))
@@ -309,20 +343,29 @@ class World:
                 raise Finding(Fault.LEAK, f"{shop.name} has {leaked}")
 
     def differences(self) -> list[str]:
-        """A site may lack a row only if it shows that key in another scope, and lists it."""
+        """A site may lack only a pending row, whose key it shows in another scope.
+
+        Or it shows the row's code in another scope, in a row that is pending at the hub, which alone settles that.
+        """
         rows = {
             (name, scope): dict(site.app.ask(ROWS.format(scope)))
             for name, site in self.sites.items()
             for scope in self.grants[name]
         }
+        pending = {name: site.admin.ask(PENDING) for name, site in self.sites.items()}
         lines = []
         for (name, scope), own in rows.items():
-            shown = {key for other in self.grants[name] for key in rows[name, other]}
-            listed = self.sites[name].admin.ask("SELECT replace(key, 'app.', '') FROM gundb.table_late")
+            shown = {key: row for other in self.grants[name] - {scope} for key, row in rows[name, other].items()}
+            codes = {json.loads(row).get("code") for key, row in shown.items() if key in pending["a"]} - {None}
             for other in self.sites:
                 lines += [
                     f"{key} of {scope} is {own.get(key)} at {name}, and {row} at {other}"
                     for key, row in rows.get((other, scope), {}).items()
-                    if own.get(key) != row and (key in own or key not in shown or key not in listed)
+                    if own.get(key) != row
+                    and (
+                        key in own
+                        or key not in pending[name]
+                        or not (key in shown or json.loads(row).get("code") in codes)
+                    )
                 ]
         return lines
