@@ -21,7 +21,7 @@ use gundb_replication::session::receiver::Delivery;
 use gundb_replication::signatures::Verifier;
 use gundb_replication::{ApplyState, Origin, Pending, PendingId, Plan, plan};
 use gundb_trust::Change;
-use gundb_trust::signatures::{lane_of, new_hellos};
+use gundb_trust::signatures::lane_of;
 use uuid::Uuid;
 
 use crate::error::{Error, Result};
@@ -146,8 +146,6 @@ pub fn apply(writing: &mut StoreTransaction<'_, '_>, origin: &Origin, delivery: 
     let holes = verifier.check(&Keys::of(&*writing), &mut delivery)?;
     signatures::write(writing, holes)?;
     let Delivery { transactions, epochs, refused, comes_again, signatures, .. } = delivery;
-    let gained = |state: &WriterState| state.definitions.scoped_tables.iter().filter(|it| it.has_gained).count();
-    let gained_before = gained(writing.state);
     let is_trusted = origin.accept == Accept::Any;
     if is_trusted {
         writing.add_definers(&signatures.definers(&transactions))?;
@@ -157,11 +155,7 @@ pub fn apply(writing: &mut StoreTransaction<'_, '_>, origin: &Origin, delivery: 
     come_again(writing, &transactions)?;
     let delivered = transactions.into_iter().map(|transaction| Incoming { transaction, accepted: false });
     let verdicts = judge_and_write(writing, delivered.collect(), &epochs, refused, comes_again)?;
-    let (verdicts, mut writes) = verifier.finish(&Keys::of(&*writing), verdicts)?;
-    if gained(writing.state) > gained_before {
-        // Open sessions would go on sending the old stream.
-        writes.changes.extend(new_hellos(now_ms()));
-    }
+    let (verdicts, writes) = verifier.finish(&Keys::of(&*writing), verdicts)?;
     let reviews_sessions = writes.changes.contains(&Change::ReviewSessions);
     signatures::write(writing, writes).map(|()| Applied { verdicts, reviews_sessions })
 }

@@ -41,8 +41,8 @@ pub struct Definitions {
     pub missing: BTreeSet<String>,
     /// Views that this site and trusted sites have shared.
     pub views: SharedViews,
-    /// Number of admissions, revocations and answers to them, and of this site's retention settings. Each makes open
-    /// sessions ask again whether they may go on.
+    /// Number of admissions, revocations and answers to them, of this site's retention settings, and of tables that
+    /// have gained scopes. Each makes open sessions ask again whether they may go on.
     pub trust_events: u64,
     /// True if any site has revoked another.
     pub has_revocations: bool,
@@ -132,6 +132,7 @@ impl Definitions {
             definitions.has_retention |= [RETENTION_SET, HISTORY_CLOSED].contains(&event.kind.as_str());
             definitions.trust_events += u64::from(event.kind == RETENTION_SET && event.dot.site == own);
         }
+        definitions.trust_events += definitions.gained_tables();
         definitions.sites = names.0.into_iter().map(|(site, named)| (site, named.name)).collect();
         let mut types = BTreeMap::<&str, EventTypes>::new();
         for (_, event) in
@@ -187,6 +188,11 @@ impl Definitions {
             }
             _ => {}
         }
+    }
+
+    /// Returns the number of tables that were shared before they had scopes.
+    pub fn gained_tables(&self) -> u64 {
+        self.scoped_tables.iter().filter(|table| table.has_gained).count() as u64
     }
 
     pub fn stream(&self, name: &str) -> Result<&Stream> {

@@ -3,7 +3,7 @@
 use gundb_core::sync::filter::Filter;
 use gundb_core::{SiteId, StreamId};
 use gundb_trust::signatures::first_inviter;
-use gundb_trust::site_of_peer;
+use gundb_trust::{AuthMethod, PeerIdentity, site_of_peer};
 
 use crate::error::{Error, Kind, Result};
 use crate::store::definitions::ScopedTable;
@@ -22,6 +22,14 @@ impl Edge {
         let withheld = tables.iter().filter(|table| !leads_to(table.hub));
         push.within_scopes(&Vec::from_iter(withheld.map(|table| (table.stream.clone(), table.group.clone()))))
             .map_err(|why| Error::new(Kind::Invalid, why.to_string()))
+    }
+
+    /// Returns true if a peer answers as a site that the hello to it did not expect, which may be the hub.
+    pub(super) fn changes_old_streams(&self, visitor: &PeerIdentity) -> Result<bool> {
+        let (AuthMethod::Dialled(peer), shown) = (&visitor.way, self.shown()) else { return Ok(false) };
+        Ok(shown.definitions.gained_tables() > 0
+            && visitor.site != shown.site
+            && self.read_keys(|keys| site_of_peer(keys, peer))? != Some(visitor.site))
     }
 
     /// Returns the old streams that have events here, although this site does not get all scopes of their groups.

@@ -21,7 +21,7 @@ use gundb_replication::{
     apply_joined_parts, read,
 };
 use gundb_tls::Rustls;
-use gundb_trust::signatures::{Announcement, SigningKey, signing_key, stored_signing_key};
+use gundb_trust::signatures::{Announcement, SigningKey, new_hellos, signing_key, stored_signing_key};
 use gundb_trust::tls::Provider;
 use gundb_trust::{Admitted, Denial, DenialKind, Expected, OwnKeys, PeerIdentity, Recipient, Recovery, lost};
 
@@ -120,7 +120,14 @@ impl Store for Edge {
         if self.directory().is_none() {
             return Ok(Ok(Admitted::default()));
         }
-        let admitted = self.decide(|keys| gundb_trust::admit(keys, visitor))?;
+        let needs_hellos = self.changes_old_streams(visitor)?;
+        let admitted = self.decide(|keys| {
+            let (admitted, mut changes) = gundb_trust::admit(keys, visitor)?;
+            if needs_hellos && admitted.is_ok() {
+                changes.extend(new_hellos(self.now_ms()));
+            }
+            Ok((admitted, changes))
+        })?;
         if let Err(Denial { kind: DenialKind::OtherKey(site, key), .. }) = admitted {
             self.decide(|keys| gundb_trust::refused_key(keys, site, key))?;
         }

@@ -15,12 +15,14 @@ use gundb_core::record::encode_event;
 use gundb_core::retention::chain_before;
 use gundb_core::sync::filter::system_stream;
 use gundb_core::{Chain, Clock, Dot, Epoch, Event, Hlc, Lane, LaneKey, Run, StreamId};
+use gundb_trust::signatures::new_hellos;
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
 use crate::store::definitions::Definitions;
 use crate::store::epochs;
 use crate::store::forget::arrival;
+use crate::store::keys;
 use crate::store::meta_keys;
 use crate::store::reader::{Reader, WriteTables, head_bytes};
 use crate::store::tables::*;
@@ -267,6 +269,10 @@ impl<'w, 't> StoreTransaction<'w, 't> {
                 self.add_stream(&name)?;
             }
             definitions = read(self)?;
+        }
+        if definitions.gained_tables() > self.state.definitions.gained_tables() {
+            // Open sessions would go on sending the old stream.
+            keys::apply(self, new_hellos(now_ms()))?;
         }
         self.state.definitions = Arc::new(definitions);
         Ok(())
