@@ -185,6 +185,7 @@ impl Work<'_> {
             sqlstate: objection.map(|why| why.sqlstate.clone()),
             is_new,
             is_try: !is_new && self.is_retry && kind == REFUSED,
+            is_trusted: self.local.is_trusted.get(),
             document: document.unwrap_or_default(),
         }
     }

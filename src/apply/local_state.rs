@@ -71,7 +71,7 @@ pub struct LocalState {
     refused: BlockedTransactions,
     /// Dismissed runs, each with the stamp from which it was dismissed; loaded on first use.
     dismissed: OnceCell<BTreeMap<(SiteId, Run), Hlc>>,
-    /// True if the events that are being stored come from a peer that may bring any site's; None if they have waited.
+    /// True if the events that are being stored come from a peer that may bring any site's; None if that is unknown.
     pub is_trusted: Cell<Option<bool>>,
     /// True once events were stored that orders to forget concern.
     pub has_forgotten: Cell<bool>,

@@ -125,12 +125,11 @@ pub fn apply(delivery: Delivery, waiting_of: &BTreeSet<SiteId>) -> Result<Vec<Ve
     let is_retry = delivery.transactions.is_empty() && delivery.chunked.is_none();
     let mut groups = if may_wait { waiting(&sites)? } else { Vec::new() };
     let waiting = if may_wait { waiting_of_others(&sites)? } else { BlockedTransactions::default() };
-    let waited = groups.len();
-    transaction::with(|t| t.is_push &= waited == 0);
+    transaction::with(|t| t.is_push &= groups.is_empty());
     if !delivery.transactions.is_empty() {
-        groups.push(Group::Batch(Batch { all: delivery.transactions, waited: None }));
+        groups.push((Group::Batch(Batch { all: delivery.transactions, waited: None }), delivery.is_trusted));
     }
-    groups.extend(delivery.chunked.map(|chunked| Group::Chunked(Box::new(chunked))));
+    groups.extend(delivery.chunked.map(|chunked| (Group::Chunked(Box::new(chunked)), delivery.is_trusted)));
     let local = LocalState::begin(&running, NotApplied { waiting, refused: delivery.refused })?;
     local.learn(&delivery.epochs)?;
     local.remember(&delivery.epochs);
@@ -146,8 +145,8 @@ pub fn apply(delivery: Delivery, waiting_of: &BTreeSet<SiteId>) -> Result<Vec<Ve
         objections: BTreeMap::new(),
     };
     let mut verdicts = Vec::new();
-    for (number, group) in groups.into_iter().enumerate() {
-        local.is_trusted.set(delivery.is_trusted.filter(|_| number >= waited));
+    for (group, is_trusted) in groups {
+        local.is_trusted.set(is_trusted);
         match group {
             Group::Batch(batch) => verdicts.append(&mut work.apply_batch(batch)?),
             Group::Chunked(chunked) => verdicts.extend(work.apply_chunked(&chunked)?),
@@ -157,14 +156,15 @@ pub fn apply(delivery: Delivery, waiting_of: &BTreeSet<SiteId>) -> Result<Vec<Ve
 }
 
 /// Returns the waiting transactions of these sites. One that its table has refused is a group of its own, so that the
-/// table's next refusal does not undo the transactions behind it.
-fn waiting(sites: &BTreeSet<SiteId>) -> Result<Vec<Group>> {
+/// table's next refusal does not undo the transactions behind it. Each group has its [`Delivery::is_trusted`].
+fn waiting(sites: &BTreeSet<SiteId>) -> Result<Vec<(Group, Option<bool>)>> {
     let (mut groups, mut is_open) = (Vec::new(), false);
     for staged in catalog::staged(sites)? {
+        let is_trusted = staged.is_trusted;
         let transaction = match staged_json::read(&staged.document)? {
             StagedTransaction::Whole(transaction) => transaction,
             StagedTransaction::InParts(waiter) => {
-                groups.push(Group::Chunked(Box::new(ChunkedTransaction::staged(staged, waiter))));
+                groups.push((Group::Chunked(Box::new(ChunkedTransaction::staged(staged, waiter))), is_trusted));
                 continue;
             }
         };
@@ -172,11 +172,13 @@ fn waiting(sites: &BTreeSet<SiteId>) -> Result<Vec<Group>> {
         let incoming = Incoming { transaction, accepted: staged.accepted };
         let reason = (staged.kind, staged.reason);
         match groups.last_mut() {
-            Some(Group::Batch(Batch { all, waited: Some(waited) })) if is_open && !is_refused => {
+            Some((Group::Batch(Batch { all, waited: Some(waited) }), trust))
+                if is_open && !is_refused && *trust == is_trusted =>
+            {
                 all.push(incoming);
                 waited.push(reason);
             }
-            _ => groups.push(Group::Batch(Batch { all: vec![incoming], waited: Some(vec![reason]) })),
+            _ => groups.push((Group::Batch(Batch { all: vec![incoming], waited: Some(vec![reason]) }), is_trusted)),
         }
         is_open = !is_refused;
     }

@@ -26,6 +26,8 @@ pub struct StagedRow {
     pub is_new: bool,
     /// True if this counts as a failed retry.
     pub is_try: bool,
+    /// Whether the link that brought it was trusted, if one did. Stored as a member of the document.
+    pub is_trusted: Option<bool>,
     pub document: String,
 }
 
@@ -36,16 +38,17 @@ pub fn stage(all: &[StagedRow]) -> Result<()> {
         (
             new,
             "INSERT INTO gundb.staged (site, run, xact, greatest, dot, kind, stream, until, reason, document)
-             SELECT site, run, xact, greatest, dot, kind, stream, until, reason, document::jsonb
-               FROM unnest($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)
-                    AS new (site, run, xact, greatest, dot, kind, stream, until, reason, document, is_try)",
+             SELECT site, run, xact, greatest, dot, kind, stream, until, reason,
+                    document::jsonb || jsonb_strip_nulls(jsonb_build_object('trusted', is_trusted))
+               FROM unnest($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)
+                    AS new (site, run, xact, greatest, dot, kind, stream, until, reason, document, is_try, is_trusted)",
         ),
         (
             old,
             "UPDATE gundb.staged AS s SET kind = new.kind, stream = new.stream, until = new.until, reason = new.reason,
                                           tries = s.tries + new.is_try::int
-               FROM unnest($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)
-                    AS new (site, run, xact, greatest, dot, kind, stream, until, reason, document, is_try)
+               FROM unnest($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)
+                    AS new (site, run, xact, greatest, dot, kind, stream, until, reason, document, is_try, is_trusted)
               WHERE s.site = new.site AND s.run = new.run AND s.xact = new.xact AND s.dot = new.dot",
         ),
     ] {
@@ -65,6 +68,7 @@ pub fn stage(all: &[StagedRow]) -> Result<()> {
             texts(waits.iter().map(|one| Some(one.reason.as_str()))),
             texts(waits.iter().map(|one| Some(one.document.as_str()))),
             arg::array(pg_sys::BOOLOID, waits.iter().map(|one| Some(Datum::from(one.is_try)))),
+            arg::array(pg_sys::BOOLOID, waits.iter().map(|one| one.is_trusted.map(Datum::from))),
         ];
         as_owner(|| spi::connect(|spi| spi.run(statement, &args, Mode::Write, 0).map(drop)))?;
     }
@@ -104,6 +108,8 @@ pub struct Staged {
     /// First event of the transaction that is here.
     pub dot: Dot,
     pub accepted: bool,
+    /// Whether the link that brought it was trusted, if one did.
+    pub is_trusted: Option<bool>,
     pub kind: String,
     pub reason: String,
     /// Greatest stamp of the transaction.
@@ -128,7 +134,8 @@ pub fn staged_of_others(sites: &BTreeSet<SiteId>) -> Result<Vec<Staged>> {
 
 fn read_staged(which: &str, sites: &BTreeSet<SiteId>) -> Result<Vec<Staged>> {
     let statement = format!(
-        "SELECT site, run, xact, accepted, document::text, stream, until, dot, kind, reason, greatest
+        "SELECT site, run, xact, accepted, (document - 'trusted')::text, stream, until, dot, kind, reason, greatest,
+                (document->'trusted')::boolean
            FROM gundb.staged WHERE {which} ORDER BY greatest, site, run"
     );
     as_owner(|| {
@@ -144,6 +151,7 @@ fn read_staged(which: &str, sites: &BTreeSet<SiteId>) -> Result<Vec<Staged>> {
                         id,
                         dot: row.dot(8)?,
                         accepted: row.bool(4)?,
+                        is_trusted: row.bool(12),
                         greatest: row.hlc(11)?,
                         document: row.text(5)?,
                         stream,
