@@ -92,3 +92,9 @@ pub fn part_of(tracked: &Tracked, family: Option<&Family>, key: &str, values: &[
     // SAFETY: the row has the scope column.
     unsafe { tracked.part_of(&row) }
 }
+
+/// Returns the part for children without a parent.
+pub fn part_of_orphans(tracked: &Tracked) -> Result<Tracked> {
+    // SAFETY: the row has no values.
+    unsafe { tracked.part_of(&Row::of_nulls(tracked.width)) }
+}

@@ -16,7 +16,7 @@ use crate::tracking::forget::key_of;
 use crate::tracking::histories::{Histories, History, with_histories};
 use crate::tracking::scopes::children::Family;
 use crate::tracking::scopes::gain::first_rows::{self, if_valid, is_held};
-use crate::tracking::scopes::gain::search::{Search, content, first_id};
+use crate::tracking::scopes::gain::search::{Parent, Search, content, first_id, inserts};
 use crate::tracking::scopes::streams;
 use crate::tracking::table::{Part, Tracked};
 use crate::tracking::told::text_for;
@@ -197,7 +197,7 @@ impl Copier<'_> {
         let tracked = self.tracked;
         let by_table = || first_rows::part_of(tracked, self.family.as_ref(), key, values);
         let Some(family @ Family { parent, .. }) = &self.family else { return by_table().map(Target::Part) };
-        let mut referred = Values::new();
+        let (mut referred, mut is_gone) = (Values::new(), false);
         for (by, to) in family.referring().zip(family.referred()) {
             let Some(text) = first_rows::text_of(tracked, by, key, values)? else {
                 return by_table().map(Target::Part);
@@ -207,22 +207,20 @@ impl Copier<'_> {
         if parent.key.iter().all(|number| referred.contains_key(&parent.columns[*number].place)) {
             let own = parent.with_part(Part::Own);
             let key = key_of(&own, &referred)?;
-            let found = with_histories(&own, Visibility::Latest, |old| {
-                let mut parts = Vec::new();
-                for insert in inserts(&old.of(&key)?) {
-                    parts.extend(self.search.part_of_insert(old, &key, insert)?.map(|it| (insert.mark.site, it.part)));
-                }
-                Ok(parts.into_iter().max_by_key(|(site, _)| *site == change.mark.site))
-            })?;
-            let forgotten = || self.search.part_of_forgotten(parent, &key, &self.orders);
-            if let Some(part) = found.map_or_else(forgotten, |(_, part)| Ok(Some(part)))? {
-                return Ok(Target::Part(tracked.with_part(part)));
+            let find = |old: &Histories| self.search.parent_of(change, old, &key, &self.orders);
+            match with_histories(&own, Visibility::Latest, find)? {
+                Parent::In(part) => return Ok(Target::Part(tracked.with_part(part))),
+                Parent::Gone => is_gone = true,
+                // Only the hub is sure to hear of a delete.
+                Parent::Elsewhere => is_gone = !self.is_hub,
+                Parent::Unknown => {}
             }
         }
         if matches!(change.action, Action::Insert(_)) && self.search.part_with(tracked, change.id)?.is_some() {
             return Ok(Target::Nowhere);
         }
-        let part = by_table()?;
+        // The table may show another scope's row under the key of a parent that is gone.
+        let part = if is_gone { first_rows::part_of_orphans(tracked)? } else { by_table()? };
         let is_orphan = part.scope().is_none_or(|(_, text)| text.is_none());
         let waits = is_orphan && (!self.is_hub || !open_lanes(parent)?.is_empty() || has_seen_more(change, parent)?);
         Ok(if waits { Target::Unknown } else { Target::Part(part) })
@@ -307,10 +305,6 @@ impl Copier<'_> {
 fn is_too_large(failure: &Failure) -> bool {
     let states = [state::TOO_LARGE, state::EVENT_TOO_LARGE];
     matches!(failure, Failure::Own(_)) && states.iter().any(|one| failure.sqlstate().as_bytes() == *one)
-}
-
-fn inserts<'a>(history: &'a History) -> impl DoubleEndedIterator<Item = &'a Change> {
-    history.changes().iter().filter(|change| matches!(change.action, Action::Insert(_)))
 }
 
 /// Returns true if the author of an event had events of a table's old stream that this site lacks.

@@ -4,11 +4,12 @@ use crate::catalog;
 use crate::error::Result;
 use crate::pg::jsonb;
 use crate::pg::scan::{EventScan, Visibility};
-use crate::tracking::histories::{Histories, with_histories};
+use crate::tracking::histories::{Histories, History, with_histories};
 use crate::tracking::table::{Part, Tracked};
 use crate::tracking::told::text_for;
+use crate::view::contexts;
 use gundb_core::forget::{Record, restored_id};
-use gundb_core::tracked::{Change, row_id};
+use gundb_core::tracked::{Action, Change, row_id};
 use gundb_core::{Hlc, Json, StreamId};
 use std::collections::BTreeMap;
 use uuid::Uuid;
@@ -29,6 +30,17 @@ pub struct Original {
     hlc: Hlc,
     /// True if the first rows stand for it.
     pub is_covered: bool,
+}
+
+/// The row that the author of a late child knew under its parent's key.
+pub enum Parent {
+    /// It has begun in this part.
+    In(Part),
+    /// It was deleted or forgotten, and is in no scope here.
+    Gone,
+    /// No scope here has its beginning, and this site knows of no delete.
+    Elsewhere,
+    Unknown,
 }
 
 pub struct Search {
@@ -86,19 +98,34 @@ impl Search {
         Ok(None)
     }
 
-    /// Returns the part in which a forgotten row has begun, whose inserts the old stream no longer shows.
-    pub fn part_of_forgotten(&mut self, tracked: &Tracked, key: &str, orders: &[Record]) -> Result<Option<Part>> {
-        if let Some(first) = self.part_with(tracked, first_id(tracked, key))? {
-            return Ok(Some(first.part));
-        }
-        let stream = StreamId::of_name(&tracked.stream);
+    /// Finds a late child's parent by its key in its old stream. Rows of other scopes may have had that key too.
+    pub fn parent_of(&mut self, child: &Change, old: &Histories, key: &str, orders: &[Record]) -> Result<Parent> {
+        let (history, stream) = (old.of(key)?, old.stream.id);
         let of_row = orders.iter().filter(|order| order.dot.stream == stream && order.key.as_deref() == Some(key));
-        for id in catalog::ids_named_by(stream, &of_row.map(|order| order.id).collect())? {
-            if let Some(copy) = self.part_with(tracked, id)? {
-                return Ok(Some(copy.part));
+        let forgotten = catalog::ids_named_by(stream, &of_row.map(|order| order.id).collect())?;
+        let (mut known, mut is_first_row_known) = (None, true);
+        for insert in inserts(&history) {
+            let original = forgotten.iter().find(|id| restored_id(id) == insert.id);
+            if knows(child, old, *original.unwrap_or(&insert.id))? {
+                known = Some(insert);
+            }
+            is_first_row_known &= !self.original(old, insert)?.is_covered;
+        }
+        // A child may come before its parent.
+        let later = inserts(&history).min_by_key(|insert| insert.mark.site != child.mark.site);
+        if let Some(insert) = known.or(later.filter(|_| forgotten.is_empty())) {
+            let standing = history.standing();
+            let last = standing.iter().rfind(|other| other.id == insert.id || other.action == Action::Delete);
+            let missing = if last.is_some_and(|last| last.id == insert.id) { Parent::Elsewhere } else { Parent::Gone };
+            return Ok(self.part_of_insert(old, key, insert)?.map_or(missing, |part| Parent::In(part.part)));
+        }
+        // The old stream no longer shows the inserts of a forgotten row.
+        for id in is_first_row_known.then(|| first_id(old.tracked, key)).iter().chain(&forgotten) {
+            if let Some(copy) = self.part_with(old.tracked, *id)? {
+                return Ok(Parent::In(copy.part));
             }
         }
-        Ok(None)
+        Ok(if forgotten.is_empty() { Parent::Unknown } else { Parent::Gone })
     }
 
     /// Returns the part in which the row of an insert in the old stream has begun.
@@ -110,6 +137,21 @@ impl Search {
         let since = meta.iter().find(|(name, _)| name == SINCE).and_then(|(_, it)| text_for(it)?.parse::<Hlc>().ok());
         Ok((since <= Some(original.hlc)).then_some(part))
     }
+}
+
+pub fn inserts<'a>(history: &'a History) -> impl DoubleEndedIterator<Item = &'a Change> {
+    history.changes().iter().filter(|change| matches!(change.action, Action::Insert(_)))
+}
+
+/// Returns true if the author of a change had an event of another stream, or wrote both in one transaction.
+fn knows(change: &Change, of: &Histories, id: Uuid) -> Result<bool> {
+    let (seen, mut is_known) = (contexts::seen(&change.mark.epoch_id(), of.stream.id)?.unwrap_or_default(), false);
+    of.walk(EventScan::Id { index: of.stream.by_id, id }, |event| {
+        is_known |= seen.covers(&event.mark.dot(of.stream.id))
+            || event.mark.site == change.mark.site && event.xact <= change.mark.hlc;
+        Ok(())
+    })?;
+    Ok(is_known)
 }
 
 /// Returns the data and the meta of an event.

@@ -240,3 +240,43 @@ async fn late_child_of_a_forgotten_parent_is_in_that_parents_scope_at_all_sites(
     until_says(&north, SALES, "[]").await;
     until_says(&north, LINES, "[one:north two:north]").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn late_child_does_not_follow_its_parents_key_into_another_scope() {
+    let firm = Firm::new(SHARE).await;
+    let hub = &firm.hub;
+    hub.run("INSERT INTO sale SELECT unnest('{across, again, before, erased, later, undone}'::text[]), 'north'").await;
+    hub.run("INSERT INTO sale VALUES ('taken', 'south')").await;
+    let north = firm.shop("north", "north").await;
+    cut(&north).await;
+    north.run("INSERT INTO line SELECT id, id FROM sale WHERE shop = 'north' AND id <> 'n'").await;
+    north.run("DELETE FROM sale WHERE id = 'taken'").await;
+    north.run("INSERT INTO sale VALUES ('taken', 'north'); INSERT INTO line VALUES ('taken', 'taken')").await;
+    hub.run("DELETE FROM sale WHERE id IN ('across', 'again', 'before'); SELECT gundb.forget('sale', 'erased')").await;
+    hub.run("SELECT gundb.revert(e) FROM tracked.sale e WHERE key = 'undone'").await;
+    hub.run("INSERT INTO sale VALUES ('again', 'north'), ('before', 'south'), ('erased', 'south')").await;
+    hub.run(SCOPES).await;
+    hub.run("DELETE FROM sale WHERE id = 'later'").await;
+    hub.run("INSERT INTO sale VALUES ('across', 'south'), ('later', 'south'), ('undone', 'south')").await;
+    heal(&north).await;
+    until_says(hub, LINES, "[across again before erased later:north n:north secret line:south taken:north undone]")
+        .await;
+    until_says(&north, LINES, "[later:north n:north taken:north]").await;
+    let orphans = "SELECT string_agg(key, ' ' ORDER BY key) FROM gundb.orphans('line')";
+    until_says(hub, orphans, "across again before erased later undone").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn device_sends_late_events_in_its_first_session_with_the_hub() {
+    let firm = Firm::new(SHARE).await;
+    let directory = tempfile::TempDir::new().unwrap();
+    let till = Store { at: directory.path().join("till").display().to_string() };
+    till.says(&["join", &firm.invite("till", "north")]);
+    firm.hub.run(&format!("{SCOPES}, gundb.grant_peer('postgres')")).await;
+    till.says(&["sync", "--once"]);
+    till.says(&["append", "sale", "Inserted", "--key", "t", "--data", r#"{"shop": "north"}"#]);
+    till.says(&["peer", "drop", "hub"]);
+    till.says(&["peer", "add", "office", &firm.at("hub").at, "--push", "*,!*/*,*/north"]);
+    till.says(&["sync", "--once"]);
+    until_says(&firm.hub, SALES, "t:north:0").await;
+}
