@@ -370,7 +370,7 @@ bench-all: setup ## Every benchmark, and one table of all ratios with their targ
 	@tests/extension.sh install target/pg/15/bin/pg_config release
 	@packaging/binary.sh
 	@cargo bench --no-run --profile binary -p gundb-node --bench edge
-	@cargo build -p gundb-clusters --bin cable
+	@$(PROGRAM)
 	@benches/all.sh
 
 bench-append: setup ## gundb beside a plain table, as one table of figures (ROWS=… for some)

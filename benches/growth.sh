@@ -131,7 +131,7 @@ devices() {
 grow_clocks() {
     local count there=0 some
     # What devices do is not measured.
-    cargo build --quiet -p gundb-node
+    make --no-print-directory --silent program
     start clocks
     sql -c 'CREATE EXTENSION gundb' -c "SELECT gundb.create_stream('moves')" >/dev/null
     for count in $clocks; do

@@ -54,7 +54,7 @@ if [[ ! -e $pglogical ]]; then
     echo "bench: without pglogical, which tests/setup.sh bench installs" >&2
 fi
 readonly pglogical
-if wants delayed || wants silent || wants hung; then cargo build --quiet -p gundb-clusters --bin cable; fi
+if wants delayed || wants silent || wants hung; then make --no-print-directory --silent program; fi
 cmp -s "$library" "$built" || die "the gundb installed in target/pg/15 is not the release build of this checkout: make bench"
 
 say() { printf '%4d s  %s\n' "$SECONDS" "$*" >&2; }
