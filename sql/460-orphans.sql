@@ -30,15 +30,22 @@ $$;
 COMMENT ON FUNCTION gundb.table_foreign_keys(regclass) IS
     'Part of gundb.orphans: returns the foreign keys that it checks.';
 
+CREATE FUNCTION gundb.strays("table" regclass) RETURNS TABLE (key text, columns text, parent regclass, parent_key text)
+    LANGUAGE c STABLE PARALLEL UNSAFE ROWS 1 AS 'MODULE_PATHNAME', 'gundb_strays';
+COMMENT ON FUNCTION gundb.strays(regclass) IS
+    'Part of gundb.orphans: returns the children without a foreign key whose parent is in another scope.';
+
 CREATE FUNCTION gundb.orphans("table" regclass)
     RETURNS TABLE (child regclass, key text, "constraint" name, columns text, parent regclass, parent_key text)
     LANGUAGE sql STABLE PARALLEL UNSAFE ROWS 10
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT o.* FROM gundb.table_foreign_keys($1) f, unnest('{false, true}'::boolean[]) of_clashes, gundb.orphans_by(f, of_clashes) o
+    UNION ALL
+    SELECT $1, s.key, NULL, s.columns, s.parent, s.parent_key FROM gundb.strays($1) s WHERE $1 IS NOT NULL
 $$;
 COMMENT ON FUNCTION gundb.orphans(regclass) IS
     'Returns the rows of a tracked table whose parent by a foreign key is missing, as after a delete at another site, '
     'and such rows of untracked tables that refer to it. While a clash is open, it also returns all rows that refer to '
-    'the value that clashed, since some may belong to the row that gave way. Reads all of these tables that the caller '
-    'may read.';
+    'the value that clashed, since some may belong to the row that gave way. A child whose parent is in another scope '
+    'counts too, even without a foreign key. Reads all of these tables that the caller may read.';

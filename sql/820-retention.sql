@@ -46,7 +46,7 @@ COMMENT ON FUNCTION gundb.set_retention(text, interval, text, boolean) IS
     'the peer kept_by has acknowledged them. Without kept_by, all sites that hold the stream must have acknowledged '
     'them, and they may be gone for good. keep => NULL ends that. Views then show only the events that are kept: '
     'error 55000 for a stream with views, unless shrink_views is true. The stream need not have arrived yet. A '
-    'tracked table needs gundb.close_history first.';
+    'tracked table needs gundb.close_history first. A table with scopes stands for its whole group.';
 
 CREATE FUNCTION gundb.approve_deletion(stream text) RETURNS bigint
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_approve_deletion';
@@ -60,7 +60,8 @@ CREATE FUNCTION gundb.close_history("table" regclass, after interval) RETURNS vo
 COMMENT ON FUNCTION gundb.close_history(regclass, interval) IS
     'Makes the events of a tracked table final at all sites once they are older than after, so that nobody can revert '
     'them. This site then writes cuts, up to which sites with a retention drop the history. Drops nothing by itself. '
-    'Call it at one site; the last call counts. after => NULL closes no further events.';
+    'Call it at one site; the last call counts. after => NULL closes no further events. A table with scopes stands '
+    'for its whole group.';
 
 CREATE FUNCTION gundb.accept_gap(stream text) RETURNS timestamptz
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_accept_gap';

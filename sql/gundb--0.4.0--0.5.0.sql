@@ -40,7 +40,7 @@ COMMENT ON COLUMN gundb.pending.kind IS
 
 -- replace 410-shared-tables.sql table_sequences
 
--- replace 460-orphans.sql table_foreign_keys
+-- replace 460-orphans.sql
 
 -- replace 420-tracked-schemas.sql track_schema
 
@@ -83,6 +83,10 @@ COMMENT ON TABLE gundb.contact IS
 -- include 820-retention.sql approve_deletion
 
 -- replace 820-retention.sql accept_gap
+
+-- replace 820-retention.sql set_retention
+
+-- replace 820-retention.sql close_history
 
 -- include 825-dropped-keys.sql
 

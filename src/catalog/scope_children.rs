@@ -150,16 +150,37 @@ impl Kinship {
 
     /// Gives all children the scopes of their parents.
     pub fn fill(&self) -> Result<()> {
-        let Kinship { scope, pairs, .. } = self;
-        let joined =
-            Vec::from_iter(pairs.iter().map(|(by, to, equals)| format!("c.{by} {equals} p.{to}"))).join(" AND ");
-        let statement = format!(
-            "UPDATE {} c SET {SCOPE_COLUMN} = p.{scope}::text FROM {} p
-              WHERE {joined} AND c.{SCOPE_COLUMN} IS DISTINCT FROM p.{scope}::text COLLATE \"C\"",
-            rows_label(self.child)?,
-            rows_label(self.parent)?
-        );
+        let (child, parent) = (rows_label(self.child)?, rows_label(self.parent)?);
+        let (scope, is_stray) = (&self.scope, self.stray_condition());
+        let statement =
+            format!("UPDATE {child} c SET {SCOPE_COLUMN} = p.{scope}::text FROM {parent} p WHERE {is_stray}");
         run_as_owner(self.child, &statement, &[])
+    }
+
+    /// Returns the key and the parent's key of each child whose parent is in another scope. None if their table is
+    /// larger than `bytes_max`.
+    pub fn strays(&self, key: &[String], bytes_max: i64) -> Result<Option<Vec<(String, String)>>> {
+        let size = "SELECT coalesce((SELECT sum(pg_relation_size(relid)) FROM pg_partition_tree($1)),
+                                    pg_relation_size($1))::bigint";
+        if select(size, &[arg::oid(self.child)], |row| row.int8(1))?.pop() > Some(bytes_max) {
+            return Ok(None);
+        }
+        let statement = format!(
+            "SELECT {}(c.{})::text, concat_ws(', ', c.{}) FROM {} c, {} p WHERE {}",
+            if key.len() > 1 { "jsonb_build_array" } else { "" },
+            key.join(", c."),
+            Vec::from_iter(self.pairs.iter().map(|(by, ..)| by.as_str())).join(", c."),
+            rows_label(self.child)?,
+            rows_label(self.parent)?,
+            self.stray_condition()
+        );
+        let keys = |row: spi::Row| row.text(1).zip(row.text(2));
+        spi::connect(|spi| Ok(Some(spi.run(&statement, &[], Mode::Read, 0)?.iter().filter_map(keys).collect())))
+    }
+
+    fn stray_condition(&self) -> String {
+        let joined = Vec::from_iter(self.pairs.iter().map(|(by, to, equals)| format!("c.{by} {equals} p.{to}")));
+        format!("{} AND c.{SCOPE_COLUMN} IS DISTINCT FROM p.{}::text COLLATE \"C\"", joined.join(" AND "), self.scope)
     }
 
     fn parent_query(&self, values: Typed) -> Result<(String, Vec<Arg>)> {

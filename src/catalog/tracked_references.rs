@@ -35,3 +35,11 @@ pub fn tables_referring_to(table: Oid, places: &[usize]) -> Result<Vec<String>> 
     let args = [arg::oid(table), int8s(places.iter().map(|place| *place as u64 + 1))];
     spi::connect(|spi| Ok(spi.run(statement, &args, Mode::Read, 0)?.iter().filter_map(|row| row.text(1)).collect()))
 }
+
+/// Returns true if a valid foreign key of the columns at these positions refers to a table.
+pub fn has_foreign_key(table: Oid, places: &[usize], parent: Oid) -> Result<bool> {
+    let statement = "SELECT FROM pg_constraint k
+                      WHERE k.conrelid = $1 AND k.conkey::bigint[] = $2 AND k.confrelid = $3 AND k.convalidated";
+    let args = [arg::oid(table), int8s(places.iter().map(|place| *place as u64 + 1)), arg::oid(parent)];
+    spi::connect(|spi| Ok(spi.run(statement, &args, Mode::Read, 1)?.first().is_some()))
+}

@@ -154,6 +154,7 @@ fn problems(
     let others = tracked.declarations.layouts(tracked.declarations.origin).map(|(site, _)| *site);
     if catalog::has_peered()? || others.chain(clock.iter().map(|head| head.site)).any(|site| !own.contains(&site)) {
         found.extend(orphans(tracked, &label)?);
+        found.extend(scopes::strays::problem(tracked, &label)?);
     }
     Ok(())
 }

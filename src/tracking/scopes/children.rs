@@ -33,18 +33,21 @@ pub struct Family<'a> {
 impl<'a> Family<'a> {
     /// Returns None for a table that is no child.
     pub fn of(child: &'a Tracked) -> Result<Option<Family<'a>>> {
-        let Some(Scoping { parent: Some(name), by, .. }) = child.scoping() else { return Ok(None) };
+        let Some(Scoping { parent: Some(name), .. }) = child.scoping() else { return Ok(None) };
         let unfit = |why: &str| {
             let message =
                 format!("table {} has its scopes from \"{name}\", {why}", catalog::quoted_table(child.table)?);
             Err(Error::new(state::WRONG_STATE, message).into())
         };
         let Some(parent) = tracked_by(name)? else { return unfit("which must be tracked first") };
+        Family::with(child, parent).map_or_else(|| unfit("and needs the columns that lead there"), |it| Ok(Some(it)))
+    }
+
+    /// Returns None if a column is missing.
+    pub fn with(child: &'a Tracked, parent: Rc<Tracked>) -> Option<Family<'a>> {
+        let by = &child.scoping()?.by;
         let has_both = |(by, to): &(String, String)| child.column(by).and(parent.column(to)).is_some();
-        if parent.scope_column().is_none() || !by.iter().all(has_both) {
-            return unfit("and needs the columns that lead there");
-        }
-        Ok(Some(Family { child, parent, by }))
+        (parent.scope_column().is_some() && by.iter().all(has_both)).then_some(Family { child, parent, by })
     }
 
     pub fn kinship(&self) -> Result<Kinship> {

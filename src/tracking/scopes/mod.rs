@@ -10,6 +10,7 @@
 //! | `streams` | the tables of the streams, and the right to write them |
 //! | `appenders` | events of rows, each on its way into its part |
 //! | `children` | the column `gundb_scope` |
+//! | `strays` | children whose parent is in another scope |
 //! | `gain` | scopes for a table that is tracked already |
 //! | `leave` | `drop_stream` |
 //! | `health` | problems, and `gundb.scope` |
@@ -21,4 +22,5 @@ pub mod declare;
 pub mod gain;
 pub mod health;
 pub mod leave;
+pub mod strays;
 pub mod streams;

@@ -117,7 +117,9 @@ async fn shop_gets_and_writes_only_its_rows() {
     until_says(hub, SALES, "[e:east:1 n:east:2 secret:south:2]").await;
 
     // An order of a shop does not reach the scope to which the row has gone.
-    north.run("SELECT gundb.forget('sale', 'n')").await;
+    let order = north.value("SELECT id FROM gundb.forget('sale', 'n')").await;
+    until_says(hub, "SELECT reason FROM gundb.forgotten", "the order needs approval").await;
+    hub.run(&format!("SELECT gundb.approve_forgetting('{order}')")).await;
     until_says(hub, "SELECT reason FROM gundb.forgotten", "in scope/east; give the order at this site too").await;
     hub.run("SELECT gundb.forget_all('n', '{sale}'), gundb.forget_all('secret')").await;
     until_says(&east, LINES, "[e:east]").await;
@@ -216,4 +218,30 @@ async fn transaction_runs_again_if_its_scope_gets_a_trigger_meanwhile() {
     assert_eq!(hub.refusal("COMMIT").await, "40001");
     hub.run(sell).await;
     assert_eq!(hub.number("SELECT currval('audits')").await, 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn child_without_a_foreign_key_that_stays_behind_is_listed() {
+    let firm = Firm::new(&format!("{SCOPES}; ALTER TABLE line DROP CONSTRAINT line_sale_fkey")).await;
+    let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
+    cut(&north).await;
+    north.run("INSERT INTO line VALUES ('late', 'n')").await;
+    hub.run("UPDATE sale SET shop = 'east' WHERE id = 'n'; INSERT INTO line VALUES ('alone', 'none')").await;
+    heal(&north).await;
+    until_says(hub, PROBLEMS, "has 1 row whose parent is in another scope").await;
+    assert_eq!(hub.rows(CONFLICTS).await, [["orphan line late"]]);
+    hub.run("UPDATE line SET sale = sale WHERE id = 'late'").await;
+    until_says(hub, PROBLEMS, "No tracked table has a problem").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn order_that_waits_for_its_scopes_table_keeps_the_trust_of_its_link() {
+    let firm = Firm::new(SCOPES).await;
+    let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
+    let order = north.value("SELECT id FROM gundb.forget('line', 'n')").await;
+    until(hub, "SELECT bool_or(state = 'stopped') IS TRUE FROM gundb.forgotten WHERE site = 'hub'").await;
+    hub.run(&format!("SELECT gundb.approve_forgetting('{order}')")).await;
+    let second = firm.shop("second", "north").await;
+    until(&second, "SELECT count(*) = 1 FROM gundb.forgotten WHERE site = 'second'").await;
+    assert_ne!(second.value("SELECT state FROM gundb.forgotten WHERE site = 'second'").await, "stopped");
 }
