@@ -33,7 +33,8 @@ COMMENT ON FUNCTION gundb.table_foreign_keys(regclass) IS
 CREATE FUNCTION gundb.strays("table" regclass) RETURNS TABLE (key text, columns text, parent regclass, parent_key text)
     LANGUAGE c STABLE PARALLEL UNSAFE ROWS 1 AS 'MODULE_PATHNAME', 'gundb_strays';
 COMMENT ON FUNCTION gundb.strays(regclass) IS
-    'Part of gundb.orphans: returns the children without a foreign key whose parent is in another scope.';
+    'Part of gundb.orphans: returns the children without a foreign key whose parent is in another scope, or that '
+    'have no scope since it is missing.';
 
 CREATE FUNCTION gundb.orphans("table" regclass)
     RETURNS TABLE (child regclass, key text, "constraint" name, columns text, parent regclass, parent_key text)

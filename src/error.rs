@@ -133,6 +133,7 @@ pub mod state {
     pub const INVALID_BINARY: &[u8; 5] = b"22P03";
     pub const OUT_OF_RANGE: &[u8; 5] = b"22003";
     pub const NOT_NULL: &[u8; 5] = b"23502";
+    pub const FOREIGN_KEY: &[u8; 5] = b"23503";
     pub const UNIQUE: &[u8; 5] = b"23505";
     pub const CHECK: &[u8; 5] = b"23514";
     pub const NO_CONNECTION: &[u8; 5] = b"08003";

@@ -148,39 +148,50 @@ impl Kinship {
         run_as_owner(self.child, &statement, &args)
     }
 
+    /// Returns the scopes in which the active snapshot shows children of a parent.
+    pub fn scopes_of_children(&self, values: Typed) -> Result<Vec<Option<String>>> {
+        let (condition, args) = condition(self.pairs.iter().map(|(by, _, equals)| (by, equals)), values);
+        let query = format!("SELECT DISTINCT {SCOPE_COLUMN} FROM {} WHERE {condition}", rows_label(self.child)?);
+        let read = |spi: &spi::Spi| Ok(spi.run(&query, &args, Mode::Read, 0)?.iter().map(|row| row.text(1)).collect());
+        as_table_owner(self.child, || spi::connect(read))
+    }
+
     /// Gives all children the scopes of their parents.
     pub fn fill(&self) -> Result<()> {
         let (child, parent) = (rows_label(self.child)?, rows_label(self.parent)?);
-        let (scope, is_stray) = (&self.scope, self.stray_condition());
-        let statement =
-            format!("UPDATE {child} c SET {SCOPE_COLUMN} = p.{scope}::text FROM {parent} p WHERE {is_stray}");
+        let (scope, (is_parent, differs)) = (&self.scope, self.conditions());
+        let statement = format!(
+            "UPDATE {child} c SET {SCOPE_COLUMN} = p.{scope}::text FROM {parent} p WHERE {is_parent} AND {differs}"
+        );
         run_as_owner(self.child, &statement, &[])
     }
 
-    /// Returns the key and the parent's key of each child whose parent is in another scope. None if their table is
-    /// larger than `bytes_max`.
+    /// Returns the key and the parent's key of each child whose parent is in another scope, or that has no scope since
+    /// its parent is missing. None if their table is larger than `bytes_max`.
     pub fn strays(&self, key: &[String], bytes_max: i64) -> Result<Option<Vec<(String, String)>>> {
         let size = "SELECT coalesce((SELECT sum(pg_relation_size(relid)) FROM pg_partition_tree($1)),
                                     pg_relation_size($1))::bigint";
         if select(size, &[arg::oid(self.child)], |row| row.int8(1))?.pop() > Some(bytes_max) {
             return Ok(None);
         }
+        let by = Vec::from_iter(self.pairs.iter().map(|(by, ..)| format!("c.{by}"))).join(", ");
+        let (is_parent, differs) = self.conditions();
         let statement = format!(
-            "SELECT {}(c.{})::text, concat_ws(', ', c.{}) FROM {} c, {} p WHERE {}",
+            "SELECT {}(c.{})::text, concat_ws(', ', {by}) FROM {} c LEFT JOIN {} p ON {is_parent}
+              WHERE ROW({by}) IS NOT NULL AND CASE WHEN p.tableoid IS NULL THEN c.{SCOPE_COLUMN} IS NULL ELSE {differs} END",
             if key.len() > 1 { "jsonb_build_array" } else { "" },
             key.join(", c."),
-            Vec::from_iter(self.pairs.iter().map(|(by, ..)| by.as_str())).join(", c."),
             rows_label(self.child)?,
-            rows_label(self.parent)?,
-            self.stray_condition()
+            rows_label(self.parent)?
         );
         let keys = |row: spi::Row| row.text(1).zip(row.text(2));
         spi::connect(|spi| Ok(Some(spi.run(&statement, &[], Mode::Read, 0)?.iter().filter_map(keys).collect())))
     }
 
-    fn stray_condition(&self) -> String {
+    /// Returns the conditions that `p` is the parent of `c`, and that their scopes differ.
+    fn conditions(&self) -> (String, String) {
         let joined = Vec::from_iter(self.pairs.iter().map(|(by, to, equals)| format!("c.{by} {equals} p.{to}")));
-        format!("{} AND c.{SCOPE_COLUMN} IS DISTINCT FROM p.{}::text COLLATE \"C\"", joined.join(" AND "), self.scope)
+        (joined.join(" AND "), format!("c.{SCOPE_COLUMN} IS DISTINCT FROM p.{}::text COLLATE \"C\"", self.scope))
     }
 
     fn parent_query(&self, values: Typed) -> Result<(String, Vec<Arg>)> {

@@ -277,7 +277,8 @@ fn orphans(tracked: &Tracked, label: &str) -> Result<Option<Problem>> {
         Some(0) => None,
         Some(count) => {
             let rows = quantity(count, "row");
-            let message = format!("A foreign key of {label} is broken in {rows}, so a dump cannot restore it.");
+            let place = if tracked.is_divided() { " at the sites of their scopes" } else { "" };
+            let message = format!("A foreign key of {label} is broken in {rows}{place}, so a dump cannot restore it.");
             let lead = "Unless the parent is in gundb.pending, revert its delete, or change or forget the rows that this lists:";
             Some(Problem::warning(Code::Orphans, message).figure("rows", count).command(lead, list))
         }

@@ -77,7 +77,12 @@ impl RowChange<'_> {
         unsafe {
             let first = Row::of_slot(self.trigger.tg_trigslot).in_root(self.partition);
             let has_moved = |new: &Row| self.tracked.scope_column().is_some_and(|column| !is_same(column, &first, new));
-            let moved = (self.event == TRIGGER_EVENT_UPDATE).then(|| self.new_row()).flatten().filter(has_moved);
+            let new = (self.event == TRIGGER_EVENT_UPDATE).then(|| self.new_row()).flatten();
+            let keeps_key = |new| self.tracked.key.iter().all(|at| is_same(&self.tracked.columns[*at], &first, new));
+            if self.event != TRIGGER_EVENT_INSERT && !new.as_ref().is_some_and(keeps_key) {
+                children::refuse_cascade(self.tracked, &first)?;
+            }
+            let moved = new.filter(has_moved);
             for row in [&first].into_iter().chain(&moved) {
                 let part = self.tracked.part_of(row)?;
                 // Its parent may still come.

@@ -376,7 +376,7 @@ impl<'a> Batch<'a> {
                 return self.put_off(job, AttemptError::new(state::CHECK, reason));
             }
             Outcome::Taken => {
-                let reason = "a row of another scope has its key; delete or change one of them".to_owned();
+                let reason = "a row of another scope has its key; delete or change one at a site of its own".to_owned();
                 return self.put_off(job, AttemptError::new(state::UNIQUE, reason));
             }
             Outcome::Blocked(holders) => {

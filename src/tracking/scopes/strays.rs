@@ -1,4 +1,4 @@
-//! *Strays*: children whose parent is in another scope, where no foreign key finds them as orphans.
+//! *Strays*: children without a foreign key that the sites of their parent do not get.
 
 use crate::catalog::{self, quote_identifier};
 use crate::error::Result;
@@ -43,8 +43,9 @@ pub fn problem(child: &Tracked, label: &str) -> Result<Option<Problem>> {
         let message = format!("Table {label} is too large to look for parents in other scopes here.");
         return Ok(Some(Problem::note(message).command("Run", list)));
     };
-    let message = format!("Table {label} has {} whose parent is in another scope.", quantity(count, "row"));
-    let lead = "To move them to their parents, UPDATE the rows that this lists:";
+    let message = format!("Table {label} has {} whose parent is in another scope or missing.", quantity(count, "row"));
+    let lead = "Any UPDATE moves such a row to the parent that has its key now. If that may be a stranger, \
+                change or delete the row instead. This lists them:";
     Ok((count > 0).then(|| Problem::warning(Code::Orphans, message).figure("rows", count).command(lead, list)))
 }
 
@@ -56,11 +57,8 @@ fn parent_of(child: &Tracked) -> Result<Option<Oid>> {
 fn unconstrained(child: &Tracked) -> Result<Option<Family<'_>>> {
     let parent = parent_of(child)?.map_or(Ok(None), table::find)?;
     let Some(family) = parent.and_then(|parent| Family::with(child, parent)) else { return Ok(None) };
-    let places = Vec::from_iter(family.referring().map(|column| column.place));
     let may_read = |table| Result::Ok(catalog::has_privilege(table, "SELECT")? && !catalog::has_row_security(table)?);
-    let is_wanted = !catalog::has_foreign_key(child.table, &places, family.parent.table)?
-        && may_read(child.table)?
-        && may_read(family.parent.table)?;
+    let is_wanted = !family.has_foreign_key()? && may_read(child.table)? && may_read(family.parent.table)?;
     Ok(is_wanted.then_some(family))
 }
 

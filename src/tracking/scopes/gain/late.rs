@@ -146,7 +146,7 @@ impl Copier<'_> {
             },
             (Action::Invalid(_) | Action::Yield(_), _) => Target::Ignored("a late event that is no change of a row"),
             (_, None) if has_seen_more(change, tracked)? => Target::Nowhere,
-            (_, None) => Target::Ignored("a late event, since its author had no row with that key"),
+            (_, None) => Target::Ignored("a late event, since its row is forgotten or its author had none"),
             (action, Some(insert)) => match self.search.part_of_insert(self.old, key, insert)? {
                 Some(part) if self.is_replaced(&part, key, history, change)? => {
                     Target::Ignored("a late change, since another row has its key now")

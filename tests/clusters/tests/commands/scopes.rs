@@ -228,8 +228,9 @@ async fn child_without_a_foreign_key_that_stays_behind_is_listed() {
     north.run("INSERT INTO line VALUES ('late', 'n')").await;
     hub.run("UPDATE sale SET shop = 'east' WHERE id = 'n'; INSERT INTO line VALUES ('alone', 'none')").await;
     heal(&north).await;
-    until_says(hub, PROBLEMS, "has 1 row whose parent is in another scope").await;
-    assert_eq!(hub.rows(CONFLICTS).await, [["orphan line late"]]);
+    until_says(hub, PROBLEMS, "has 2 rows whose parent is in another scope").await;
+    assert_eq!(hub.rows(&format!("{CONFLICTS} ORDER BY 1")).await, [["orphan line alone"], ["orphan line late"]]);
+    hub.run("UPDATE line SET sale = NULL WHERE id = 'alone'").await;
     hub.run("UPDATE line SET sale = sale WHERE id = 'late'").await;
     until_says(hub, PROBLEMS, "No tracked table has a problem").await;
 }
@@ -244,4 +245,22 @@ async fn order_that_waits_for_its_scopes_table_keeps_the_trust_of_its_link() {
     let second = firm.shop("second", "north").await;
     until(&second, "SELECT count(*) = 1 FROM gundb.forgotten WHERE site = 'second'").await;
     assert_ne!(second.value("SELECT state FROM gundb.forgotten WHERE site = 'second'").await, "stopped");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cascade_does_not_reach_the_children_of_a_pending_row_with_the_same_key() {
+    let cascade = "ALTER TABLE line DROP CONSTRAINT line_sale_fkey,
+                       ADD FOREIGN KEY (sale) REFERENCES sale ON UPDATE CASCADE ON DELETE CASCADE";
+    let firm = Firm::new(&format!("{cascade}; {SCOPES}")).await;
+    let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
+    north.run("INSERT INTO sale VALUES ('secret', 'north'); INSERT INTO line VALUES ('own', 'secret')").await;
+    until_says(hub, LINES, "own:north").await;
+    for change in ["DELETE FROM sale", "UPDATE sale SET id = 'other'"] {
+        assert_eq!(hub.refusal(&format!("SET LOCAL ROLE app; {change} WHERE id = 'secret'")).await, "23503");
+    }
+    hub.run("UPDATE sale SET total = 2; DELETE FROM sale WHERE id = 'n'").await;
+    north.run("UPDATE sale SET id = 'other' WHERE id = 'secret'").await;
+    until_says(hub, SALES, "[other:north:0 secret:south:2]").await;
+    hub.run("DELETE FROM sale WHERE id = 'secret'").await;
+    assert_eq!(hub.value(LINES).await, "[own:north]");
 }
