@@ -6,26 +6,45 @@
 use crate::catalog;
 use crate::error::Result;
 use crate::log::run;
+use crate::pg::attempt::if_possible;
+use crate::pg::spi;
 use crate::pg::subtransaction::Subtransaction;
+use crate::state::shared;
 use crate::state::unwritten::{ALERT_BYTES_MAX, ALERTS, Alerts};
 use gundb_core::health::{Check, Finding};
 use gundb_core::report::{Alert, KeptAlerts};
+use gundb_replication::reports::AT_REST_MS;
+use std::time::Duration;
+
+/// Number of streams from which on the costly checks are worth a process. Each takes about a millisecond.
+const MANY_STREAMS: usize = 50;
 
 /// Returns the alerts of the quick checks as of now, and the last ones of the others.
 pub fn own() -> Result<Vec<Alert>> {
     let begun_ms = run::now_ms();
-    let costly = match kept() {
-        Some(kept) if !kept.is_due(begun_ms) => kept,
-        due => {
-            due.into_iter().for_each(|due| keep(&due.prolonged(begun_ms)));
-            let made = KeptAlerts::new(findings(|check| !check.is_quick())?, begun_ms, run::now_ms());
-            keep(&made);
-            made
-        }
-    };
+    shared::database_if_any().inspect(|mine| mine.callers.lock().reported_ms = begun_ms);
+    let costly = kept().filter(|kept| !kept.is_due(begun_ms)).map_or_else(renew, Ok)?;
     let quick = findings(Check::is_quick)?;
     let now_ms = run::now_ms();
     Ok(Alert::of(quick, now_ms).into_iter().chain(costly.at(now_ms)).collect())
+}
+
+/// Runs the costly checks, and keeps their alerts.
+pub fn renew() -> Result<KeptAlerts> {
+    let begun_ms = run::now_ms();
+    kept().into_iter().for_each(|due| keep(&due.prolonged(begun_ms)));
+    let made = KeptAlerts::new(findings(|check| !check.is_quick())?, begun_ms, run::now_ms());
+    keep(&made);
+    let streams = if_possible(|| spi::as_owner(catalog::streams))?.len();
+    shared::database_if_any().inspect(|mine| mine.callers.lock().are_checks_slow = streams >= MANY_STREAMS);
+    Ok(made)
+}
+
+/// Returns whether the costly checks are due within some time. None unless they are slow, and reports are being made.
+pub fn are_slow_checks_due(within: Duration) -> Result<Option<bool>> {
+    let (callers, now_ms) = (*shared::database()?.callers.lock(), run::now_ms());
+    let are_wanted = callers.are_checks_slow && now_ms.abs_diff(callers.reported_ms) < AT_REST_MS;
+    Ok(are_wanted.then(kept).flatten().map(|kept| kept.is_due(now_ms + within.as_millis() as u64)))
 }
 
 fn findings(is_chosen: fn(Check) -> bool) -> Result<Vec<Finding>> {

@@ -33,7 +33,7 @@
 //! | `identity` | turns a copy into a site of its own |
 //! | `restamp` | recovery from a wrong clock |
 
-mod alerts;
+pub mod alerts;
 mod buffer;
 pub mod compare;
 pub mod copy_detection;

@@ -9,6 +9,10 @@ pub struct Callers {
     pub asked_ms: Option<u64>,
     /// True if a report has changed since they were last told so.
     pub have_news: bool,
+    /// The last time at which any process needed the costly health checks, in milliseconds since 1970.
+    pub reported_ms: u64,
+    /// True if these checks are worth a process of their own.
+    pub are_checks_slow: bool,
     /// The condition in this site's last report.
     condition: Option<[u8; 32]>,
 }

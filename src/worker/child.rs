@@ -4,7 +4,10 @@
 //!
 //! Unsafe: background workers.
 
-use crate::worker::launcher;
+use crate::error::Result;
+use crate::pg::{boundary, guc};
+use crate::replication;
+use crate::worker::{event_loop, launcher};
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::time::Instant;
 
@@ -41,6 +44,23 @@ impl Drop for Child {
             pg_sys::TerminateBackgroundWorker(self.handle);
             pg_sys::pfree(self.handle.cast());
         }
+    }
+}
+
+/// Does the work of such a process, with the settings of the worker.
+///
+/// # Safety
+/// Called by the process before anything else, with the argument of its main function.
+pub unsafe fn run(arg: Datum, work: fn() -> Result<()>) {
+    // SAFETY: the caller's promise.
+    unsafe {
+        boundary::entry(|| {
+            event_loop::listen_to_signals();
+            connect(arg);
+            replication::settings::pin_all_transactions();
+            guc::set_for_session(c"search_path", c"pg_catalog, pg_temp");
+            work().or_else(|failure| if event_loop::is_stopped() { Ok(()) } else { Err(failure) })
+        })
     }
 }
 

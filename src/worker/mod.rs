@@ -28,7 +28,8 @@
 //! | `reviews` | schedule for reviewing the keys with conflicts |
 //! | `rules` | the process that checks declared rules, and its schedule |
 //! | `migrations`, `migrator` | schedule for the steps of the schema; the process that runs them |
-//! | `child` | starting these two processes |
+//! | `health` | the process that checks a large site's health for its reports, and its schedule |
+//! | `child` | starting these three processes |
 //! | `self_check` | schedule for comparing rows with their events |
 //! | `store` | this database as the sessions' store |
 //!
@@ -43,6 +44,7 @@ mod copy_detection;
 mod deferred;
 mod epochs;
 pub mod event_loop;
+mod health;
 pub mod launcher;
 mod migrations;
 mod migrator;
@@ -181,6 +183,7 @@ fn work(mine: &Database) -> Result<bool> {
     let (mut packing, mut key_blocks) = (epochs::Packing::new(), tables::KeyBlocks::default());
     let mut upkeep = upkeep::Upkeep::new(Instant::now());
     let (mut reviews, mut self_check) = (reviews::Reviews::new(), self_check::SelfCheck::new());
+    let mut health = health::HealthChecks::default();
     let mut rules = rules::RuleChecks::new(Instant::now());
     let mut probes = probes::Probes::default();
     let mut callers = callers::Callers::new(Instant::now());
@@ -244,8 +247,8 @@ fn work(mine: &Database) -> Result<bool> {
         let own = [more.then_some(Duration::ZERO), tell, steps_in, deferred.wakes_in(now), notices.wakes_in()];
         let wakes =
             own.into_iter().chain([peers.wakes_in(now), figures, keys_in, Some(upkeep.wakes_in(now)), Some(tidy_in)]);
-        if !event_loop::wait(wakes.chain([tables_in, callers_in, Some(probes_in)]).flatten().min(), peers.descriptor())?
-        {
+        let wakes = wakes.chain([tables_in, callers_in, Some(probes_in), health.run_due()?]);
+        if !event_loop::wait(wakes.flatten().min(), peers.descriptor())? {
             return Ok(false);
         }
     }

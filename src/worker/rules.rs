@@ -6,15 +6,15 @@
 use crate::catalog::{self, Rule};
 use crate::error::{Result, state};
 use crate::log::run;
-use crate::pg::guc::{self, GucGuard};
-use crate::pg::{activity, boundary};
+use crate::pg::activity;
+use crate::pg::guc::GucGuard;
+use crate::settings;
 use crate::tracking::options::rules::{self, PENDING};
 use crate::tracking::table;
 use crate::worker::child::{self, Child};
 use crate::worker::chore::chore;
 use crate::worker::event_loop;
 use crate::worker::transaction::{TransactionError, transaction};
-use crate::{replication, settings};
 use core::ffi::c_int;
 use gundb_core::forget::DAY_MS;
 use pgrx::pg_sys::{Datum, Oid};
@@ -96,15 +96,7 @@ fn is_due(rule: &Rule) -> bool {
 #[unsafe(no_mangle)]
 pub unsafe extern "C-unwind" fn gundb_rules_main(arg: Datum) {
     // SAFETY: in a background worker, before anything else.
-    unsafe {
-        boundary::entry(|| {
-            event_loop::listen_to_signals();
-            child::connect(arg);
-            replication::settings::pin_all_transactions();
-            guc::set_for_session(c"search_path", c"pg_catalog, pg_temp");
-            check_all().or_else(|failure| if event_loop::is_stopped() { Ok(()) } else { Err(failure) })
-        })
-    }
+    unsafe { child::run(arg, check_all) }
 }
 
 fn check_all() -> Result<()> {

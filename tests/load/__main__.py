@@ -17,6 +17,7 @@ TESTS: dict[str, Scenario] = {
     "rows": rows.old_and_large,
     "plans": tables.kept_plans,
     "migration": tables.one_migration,
+    "health": tables.health_aside,
 }
 BENCHMARKS: dict[str, Scenario] = {
     "tpcb": tpcb.beside_rivals,

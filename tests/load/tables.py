@@ -75,7 +75,8 @@ def chores(bench: Bench) -> Iterator[Figure]:
         # Samples of the processes that exchange events, while they wait for nothing.
         busy = f"""
             SELECT backend_type = 'gundb worker' AND query <> '{EXCHANGING}' FROM pg_stat_activity
-             WHERE state = 'active' AND wait_event IS NULL AND pid <> pg_backend_pid() AND query LIKE '%gundb%'"""
+             WHERE state = 'active' AND wait_event IS NULL AND pid <> pg_backend_pid() AND query LIKE '%gundb%'
+               AND backend_type <> 'gundb health'"""
         samples: list[bool] = []
         writing = pool.submit(write, updates)
         while not writing.done():
@@ -97,6 +98,19 @@ def chores(bench: Bench) -> Iterator[Figure]:
              WHERE type = 'Updated' AND pg_xact_commit_timestamp(xmin) > '{since}' ORDER BY hlc"""
         delays = [far - near for near, far in zip(ask(a.connection, commits), ask(b.connection, commits), strict=True)]
         yield Figure("… beside migrations: commit to visible, p99, ms", quantiles(delays, n=100)[-1] * 1_000, 25)
+
+
+def health_aside(bench: Bench) -> Iterator[Figure]:
+    """The costly checks of a report run in a process for which no event waits."""
+    with bench.lab() as lab:
+        site = lab.site("a")
+        site("SELECT count(gundb.create_stream('s' || n)) FROM generate_series(1, 50) n")
+        site.until("SELECT status = 'OK' FROM gundb.check_health('worker')")
+        site("SELECT count(*) FROM gundb.site_status")
+        for count in (1, 0):
+            site.until(f"SELECT count(*) = {count} FROM pg_stat_activity WHERE backend_type = 'gundb health'", 0.02)
+        log = (lab.directory / "log").read_text()
+    yield Figure("failures of the process that checks health", log.count("check health") + log.count("gundb health"), 0)
 
 
 def one_migration(bench: Bench) -> Iterator[Figure]:
