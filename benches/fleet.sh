@@ -90,7 +90,8 @@ measure() {
     for column in 1 2; do cut -d ' ' -f "$column" "$cluster_home/batches" | sort -n | sed -n 4p; done | xargs
 }
 
-readonly synced="SELECT coalesce(bool_or(state = 'connected' AND synced > since), false) FROM gundb.peer_state"
+# The first note of a session dates `synced` just before `since`, and at rest no other follows.
+readonly synced="SELECT coalesce(bool_or(state = 'connected' AND synced > since - interval '1 s'), false) FROM gundb.peer_state"
 site_bytes() { sleep 2 && at site -c 'SELECT sum(bytes_sent + bytes_received) FROM gundb.peer_state'; }
 
 # reconnect STATEMENT: prints the bytes of a reconnection, before which the statement runs at the hub.
