@@ -26,7 +26,7 @@ pub struct StagedRow {
     pub is_new: bool,
     /// True if this counts as a failed retry.
     pub is_try: bool,
-    /// Whether the link that brought it was trusted, if one did. Stored as a member of the document.
+    /// True if a trusted link has brought it; None if no link has. Stored as a member of the document.
     pub is_trusted: Option<bool>,
     pub document: String,
 }
@@ -108,7 +108,7 @@ pub struct Staged {
     /// First event of the transaction that is here.
     pub dot: Dot,
     pub accepted: bool,
-    /// Whether the link that brought it was trusted, if one did.
+    /// True if a trusted link has brought it; None if no link has.
     pub is_trusted: Option<bool>,
     pub kind: String,
     pub reason: String,

@@ -34,9 +34,9 @@ pub struct Original {
 
 /// The row that the author of a late child knew under its parent's key.
 pub enum Parent {
-    /// It has begun in this part.
+    /// The row has begun in this part.
     In(Part),
-    /// It was deleted or forgotten, and is in no scope here.
+    /// The row was deleted or forgotten, and is in no scope here.
     Gone,
     /// No scope here has its beginning, and this site knows of no delete.
     Elsewhere,
