@@ -1,7 +1,5 @@
 -- ====================================================================================================================
 -- gundb: rows of tracked tables that have no parent, or perhaps the wrong one
---
--- Functions only: an upgrade script replaces this file whole.
 -- ====================================================================================================================
 
 CREATE FUNCTION gundb.table_foreign_keys("table" regclass) RETURNS SETOF oid

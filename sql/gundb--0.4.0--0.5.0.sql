@@ -40,7 +40,11 @@ COMMENT ON COLUMN gundb.pending.kind IS
 
 -- replace 410-shared-tables.sql table_sequences
 
--- replace 460-orphans.sql
+-- replace 460-orphans.sql table_foreign_keys
+
+-- include 460-orphans.sql strays
+
+-- replace 460-orphans.sql orphans
 
 -- replace 420-tracked-schemas.sql track_schema
 
