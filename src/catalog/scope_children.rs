@@ -121,7 +121,7 @@ pub type Typed<'a> = Vec<(&'a str, Arg)>;
 impl Kinship {
     /// Returns the scope of a parent, if that exists. With `locks`, it cannot move until the transaction ends.
     pub fn scope_of_parent(&self, values: Typed, locks: bool) -> Result<Option<Option<String>>> {
-        let (query, args) = self.parent_query(values)?;
+        let (query, args) = self.parent_query(&format!("{}::text", self.scope), values)?;
         let read = |spi: &spi::Spi| {
             let run = |query: &str| Result::Ok(spi.run(query, &args, Mode::Latest, 1)?.first().map(|it| it.text(1)));
             // Such a lock is granted on a version that another transaction has replaced meanwhile.
@@ -130,9 +130,17 @@ impl Kinship {
         as_table_owner(self.parent, || spi::connect(read))
     }
 
+    /// Returns the texts that a parent has in some columns without NULL, if it exists.
+    pub fn texts_of_parent(&self, columns: &[String], values: Typed) -> Result<Option<Vec<String>>> {
+        let (query, args) = self.parent_query(&format!("ARRAY[{}::text]", columns.join("::text, ")), values)?;
+        let read =
+            |spi: &spi::Spi| Ok(spi.run(&query, &args, Mode::Latest, 1)?.first().and_then(|it| it.text_array(1)));
+        as_table_owner(self.parent, || spi::connect(read))
+    }
+
     /// Waits for the transactions that are giving a parent children, and keeps further ones out.
     pub fn lock_parent(&self, values: Typed) -> Result<()> {
-        let (query, args) = self.parent_query(values)?;
+        let (query, args) = self.parent_query(&format!("{}::text", self.scope), values)?;
         run_as_owner(self.parent, &format!("{query} FOR UPDATE"), &args)
     }
 
@@ -194,10 +202,16 @@ impl Kinship {
         (joined.join(" AND "), format!("c.{SCOPE_COLUMN} IS DISTINCT FROM p.{}::text COLLATE \"C\"", self.scope))
     }
 
-    fn parent_query(&self, values: Typed) -> Result<(String, Vec<Arg>)> {
+    fn parent_query(&self, selected: &str, values: Typed) -> Result<(String, Vec<Arg>)> {
         let (condition, args) = condition(self.pairs.iter().map(|(_, to, equals)| (to, equals)), values);
-        Ok((format!("SELECT {}::text FROM {} WHERE {condition}", self.scope, rows_label(self.parent)?), args))
+        Ok((format!("SELECT {selected} FROM {} WHERE {condition}", rows_label(self.parent)?), args))
     }
+}
+
+/// Sets the scope of one child to NULL. `key` has the quoted name and the operator of equality of each column.
+pub fn clear_scope(child: Oid, key: &[(String, String)], values: Typed) -> Result<()> {
+    let (condition, args) = condition(key.iter().map(|(column, equals)| (column, equals)), values);
+    run_as_owner(child, &format!("UPDATE {} SET {SCOPE_COLUMN} = NULL WHERE {condition}", rows_label(child)?), &args)
 }
 
 /// Plans are kept by their text, so that has the types.

@@ -6,7 +6,7 @@
 //! Unsafe: trigger data, rows.
 
 use crate::apply::in_replica_mode;
-use crate::catalog::{self, Kinship, Typed, quote_identifier};
+use crate::catalog::{self, Kinship, Typed, Values, quote_identifier};
 use crate::error::{Error, Result, state};
 use crate::log::restore;
 use crate::pg::boundary::warning_with_hint;
@@ -14,6 +14,7 @@ use crate::pg::call::ret;
 use crate::pg::spi::arg;
 use crate::tracking::column::Column;
 use crate::tracking::content::{Row, is_same};
+use crate::tracking::conversion::read;
 use crate::tracking::declarations::Scoping;
 use crate::tracking::forget::tracked_by;
 use crate::tracking::lookup::with_latest_row;
@@ -103,6 +104,32 @@ impl<'a> Family<'a> {
         self.kinship()?.scope_of_parent(values(self.referring(), row), locks)
     }
 
+    /// Returns a row of the child whose referring columns have these texts.
+    pub fn referring_row(&self, texts: &[String]) -> Result<Row> {
+        row_of(self.child, self.referring().zip(texts))
+    }
+
+    /// Returns the key of the parent that has these texts in its referred columns.
+    pub fn key_of_parent(&self, texts: &[String]) -> Result<Option<Values>> {
+        let names = Vec::from_iter(key_columns(&self.parent).map(|column| quote_identifier(&column.name)));
+        let key = self.kinship()?.texts_of_parent(&names, values(self.referring(), &self.referring_row(texts)?))?;
+        Ok(key.map(|texts| key_columns(&self.parent).map(|column| column.place).zip(texts).collect()))
+    }
+
+    /// Sets a child's scope to NULL, while its table has none of gundb's triggers.
+    pub fn clear_scope(&self, key: &Values) -> Result<()> {
+        let columns = || key_columns(self.child);
+        let row = row_of(self.child, columns().filter_map(|column| Some((column, key.get(&column.place)?))))?;
+        let names = columns().map(|it| Ok((quote_identifier(&it.name), catalog::equality_of(it.base.0)?)));
+        let names = names.collect::<Result<Vec<_>>>()?;
+        in_replica_mode(Oid::INVALID, || catalog::clear_scope(self.child.table, &names, values(columns(), &row)))
+    }
+
+    /// Returns true if the child refers to all columns of its parent's key.
+    pub fn is_by_key(&self) -> bool {
+        key_columns(&self.parent).all(|column| self.referred().any(|to| to.place == column.place))
+    }
+
     pub fn has_foreign_key(&self) -> Result<bool> {
         let places = Vec::from_iter(self.referring().map(|column| column.place));
         catalog::has_foreign_key(self.child.table, &places, self.parent.table)
@@ -121,6 +148,18 @@ impl<'a> Family<'a> {
         let _away = home::away();
         in_replica_mode(Oid::INVALID, || self.kinship()?.touch_children(values, scope))
     }
+}
+
+fn key_columns(tracked: &Tracked) -> impl Iterator<Item = &Column> {
+    tracked.key.iter().map(|number| &tracked.columns[*number])
+}
+
+fn row_of<'a>(tracked: &Tracked, texts: impl Iterator<Item = (&'a Column, &'a String)>) -> Result<Row> {
+    let mut row = Row::of_nulls(tracked.width);
+    for (column, text) in texts {
+        row.set(column.place, Some(read(column, text)?));
+    }
+    Ok(row)
 }
 
 fn values<'a>(columns: impl Iterator<Item = &'a Column>, row: &Row) -> Typed<'a> {

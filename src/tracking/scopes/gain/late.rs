@@ -15,7 +15,8 @@ use crate::tracking::events::Appender;
 use crate::tracking::forget::key_of;
 use crate::tracking::histories::{Histories, History, with_histories};
 use crate::tracking::scopes::children::Family;
-use crate::tracking::scopes::gain::first_rows::{self, if_valid, is_held};
+use crate::tracking::scopes::gain::leftovers;
+use crate::tracking::scopes::gain::placement::{self, has_scope, if_valid, is_held};
 use crate::tracking::scopes::gain::search::{Parent, Search, content, first_id, inserts};
 use crate::tracking::scopes::streams;
 use crate::tracking::table::{Part, Tracked};
@@ -195,18 +196,22 @@ impl Copier<'_> {
 
     fn target_of_values(&mut self, key: &str, change: &Change, Write { values, .. }: &Write) -> Result<Target> {
         let tracked = self.tracked;
-        let by_table = || first_rows::part_of(tracked, self.family.as_ref(), key, values);
+        let by_table = || placement::part_of(tracked, self.family.as_ref(), key, values);
         let Some(family @ Family { parent, .. }) = &self.family else { return by_table().map(Target::Part) };
-        let (mut referred, mut is_gone) = (Values::new(), false);
-        for (by, to) in family.referring().zip(family.referred()) {
-            let Some(text) = first_rows::text_of(tracked, by, key, values)? else {
-                return by_table().map(Target::Part);
-            };
-            referred.insert(to.place, text);
+        let Some(texts) = placement::texts_of(tracked, family.referring(), key, values)? else {
+            return by_table().map(Target::Part);
+        };
+        let referred = Values::from_iter(family.referred().map(|to| to.place).zip(texts.iter().cloned()));
+        let own = parent.with_part(Part::Own);
+        let (mut meant, mut is_gone) = (None, false);
+        if family.is_by_key() {
+            meant = Some(key_of(&own, &referred)?);
+        } else if let Some(holder) = family.key_of_parent(&texts)? {
+            let key = key_of(&own, &holder)?;
+            is_gone = !leftovers::is_meant(change, family, &by_table()?.part, &key, &texts)?;
+            meant = (!is_gone).then_some(key);
         }
-        if parent.key.iter().all(|number| referred.contains_key(&parent.columns[*number].place)) {
-            let own = parent.with_part(Part::Own);
-            let key = key_of(&own, &referred)?;
+        if let Some(key) = meant {
             let find = |old: &Histories| self.search.parent_of(change, old, &key, &self.orders);
             match with_histories(&own, Visibility::Latest, find)? {
                 Parent::In(part) => return Ok(Target::Part(tracked.with_part(part))),
@@ -220,9 +225,9 @@ impl Copier<'_> {
             return Ok(Target::Nowhere);
         }
         // The table may show another scope's row under the key of a parent that is gone.
-        let part = if is_gone { first_rows::part_of_orphans(tracked)? } else { by_table()? };
-        let is_orphan = part.scope().is_none_or(|(_, text)| text.is_none());
-        let waits = is_orphan && (!self.is_hub || !open_lanes(parent)?.is_empty() || has_seen_more(change, parent)?);
+        let part = if is_gone { placement::part_of_orphans(tracked)? } else { by_table()? };
+        let waits =
+            !has_scope(&part) && (!self.is_hub || !open_lanes(parent)?.is_empty() || has_seen_more(change, parent)?);
         Ok(if waits { Target::Unknown } else { Target::Part(part) })
     }
 

@@ -17,7 +17,7 @@ use uuid::Uuid;
 /// Member of the meta of a first row whose key has had earlier rows: the stamp of the insert that began this one.
 pub const SINCE: &str = "gundb.since";
 
-type Members = Vec<(String, Json)>;
+pub type Members = Vec<(String, Json)>;
 
 /// Returns the id of the first row with a key of the old stream.
 pub fn first_id(tracked: &Tracked, key: &str) -> Uuid {
@@ -144,7 +144,7 @@ pub fn inserts<'a>(history: &'a History) -> impl DoubleEndedIterator<Item = &'a 
 }
 
 /// Returns true if the author of a change had an event of another stream, or wrote both in one transaction.
-fn knows(change: &Change, of: &Histories, id: Uuid) -> Result<bool> {
+pub fn knows(change: &Change, of: &Histories, id: Uuid) -> Result<bool> {
     let (seen, mut is_known) = (contexts::seen(&change.mark.epoch_id(), of.stream.id)?.unwrap_or_default(), false);
     of.walk(EventScan::Id { index: of.stream.by_id, id }, |event| {
         is_known |= seen.covers(&event.mark.dot(of.stream.id))

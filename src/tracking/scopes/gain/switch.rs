@@ -11,7 +11,7 @@ use crate::pg::{advisory, boundary};
 use crate::state::{drop_permission, transaction};
 use crate::tracking::content::Content;
 use crate::tracking::declarations::{Declarations, Gained, Scoping};
-use crate::tracking::forget::tracked_by;
+use crate::tracking::forget::{tracked_by, values_of_key};
 use crate::tracking::histories::with_histories;
 use crate::tracking::options::series;
 use crate::tracking::partitions::hidden;
@@ -19,14 +19,14 @@ use crate::tracking::rows::with_relation;
 use crate::tracking::schema::drift::list;
 use crate::tracking::scopes::children::Family;
 use crate::tracking::scopes::choice::Choice;
-use crate::tracking::scopes::gain::first_rows::{self, if_valid, is_held};
-use crate::tracking::scopes::gain::late;
+use crate::tracking::scopes::gain::placement::{if_valid, is_held};
+use crate::tracking::scopes::gain::{first_rows, late};
 use crate::tracking::scopes::{declare, streams};
 use crate::tracking::table::{self, Part, Tracked};
 use crate::tracking::unfinished::{are_written, refuse_unfinished};
 use crate::tracking::{capture, first, merge, refusal};
 use crate::view::lock;
-use gundb_core::StreamId;
+use gundb_core::{StreamId, quantity};
 use pgrx::pg_sys::{self, Oid};
 use std::rc::Rc;
 
@@ -84,15 +84,39 @@ pub fn declare(table: Oid, choice: &Choice) -> Result<()> {
             return refuse("a column that leads to its parent is excluded");
         }
     }
-    as_table_owner(table, || spi::with_latest_snapshot(|| first_rows::append(&tracked, &gained, &[])))
+    append_first_rows(&tracked, &gained, &[])
+}
+
+/// Appends the first rows, and takes from leftovers the scope that their column was filled with.
+fn append_first_rows(tracked: &Tracked, gained: &Gained, returned: &[Part]) -> Result<()> {
+    let (table, append) = (tracked.table, || first_rows::append(tracked, gained, returned));
+    let leftovers = as_table_owner(table, || spi::with_latest_snapshot(append))?;
+    let Some(family) = Family::of(tracked)?.filter(|_| !leftovers.is_empty()) else { return Ok(()) };
+    drop_triggers(table)?;
+    leftovers.iter().try_for_each(|key| family.clear_scope(&values_of_key(&tracked.with_part(Part::Own), key)?))?;
+    catalog::create_scope_triggers(table)?;
+    create_triggers(tracked)?;
+    let (label, rows) = (catalog::quoted_table(table)?, quantity(leftovers.len() as u64, "row"));
+    let message = format!("table {label} has {rows} without a scope, whose parent was replaced by another row");
+    boundary::warning_with_hint(message, "gundb.orphans() lists them. Any UPDATE moves one to its present parent.")
+}
+
+/// Lets the scope column be set without events.
+fn drop_triggers(table: Oid) -> Result<()> {
+    as_table_owner(table, || drop_permission::allowed(|| catalog::drop_track_triggers(table, None)))
+}
+
+fn create_triggers(tracked: &Tracked) -> Result<()> {
+    let (table, arguments) = (tracked.table, &tracked.arguments);
+    as_table_owner(table, || catalog::create_track_triggers(table, tracked.stream_table()?, arguments))?;
+    series::ensure_trigger(tracked)
 }
 
 /// Returns a table whose changes go to its scopes from now on.
 fn divide(before: &Tracked, scoping: &Scoping) -> Result<Rc<Tracked>> {
     let (table, arguments) = (before.table, &before.arguments);
     if scoping.parent.is_some() {
-        // Filling the new column changes no row.
-        as_table_owner(table, || drop_permission::allowed(|| catalog::drop_track_triggers(table, None)))?;
+        drop_triggers(table)?;
     }
     declare::add_column(table, Some(scoping))?;
     note_switch(&before.stream, scoping)?;
@@ -101,8 +125,7 @@ fn divide(before: &Tracked, scoping: &Scoping) -> Result<Rc<Tracked>> {
     let tracked = with_relation(table, |relation| unsafe { table::describe(relation, arguments.clone(), None) })?;
     declare::refuse_unfit(&tracked)?;
     declare::prepare(&tracked)?;
-    as_table_owner(table, || catalog::create_track_triggers(table, tracked.stream_table()?, arguments))?;
-    series::ensure_trigger(&tracked)?;
+    create_triggers(&tracked)?;
     are_written()?;
     first::publish(&tracked, gundb_core::SiteId(scoping.origin), first::Proposals::new())?;
     catalog::delete_late_rows(Some(table))?;
@@ -193,7 +216,7 @@ fn switch(tracked: &Tracked, returned: &[Part]) -> Result<()> {
     if let Some(gained) = tracked.declarations.gained()
         && streams::is_hub(tracked)?
     {
-        as_table_owner(tracked.table, || spi::with_latest_snapshot(|| first_rows::append(tracked, gained, returned)))?;
+        append_first_rows(tracked, gained, returned)?;
     }
     copy(tracked)?;
     let mut content = Content::of(tracked);

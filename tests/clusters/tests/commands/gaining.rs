@@ -267,6 +267,25 @@ async fn late_child_does_not_follow_its_parents_key_into_another_scope() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn late_child_does_not_follow_a_unique_value_into_another_scope() {
+    let by_code = "DELETE FROM line; ALTER TABLE line DROP sale, ADD code text REFERENCES sale (code)";
+    let firm = Firm::new(&format!("{by_code}; {SHARE}")).await;
+    let hub = &firm.hub;
+    hub.run("INSERT INTO sale SELECT id, 'north', id FROM unnest('{before, kept, later}'::text[]) id").await;
+    let north = firm.shop("north", "north").await;
+    cut(&north).await;
+    north.run("INSERT INTO sale VALUES ('own', 'north', 'own')").await;
+    north.run("INSERT INTO line SELECT id, code FROM sale WHERE id = code").await;
+    hub.run("DELETE FROM sale WHERE id = 'before'; INSERT INTO sale VALUES ('stranger', 'south', 'before')").await;
+    hub.run(SCOPES).await;
+    hub.run("UPDATE sale SET code = NULL WHERE id = 'later'; UPDATE sale SET code = 'later' WHERE id = 'secret'").await;
+    heal(&north).await;
+    until_says(hub, LINES, "[before kept:north later own:north]").await;
+    until_says(&north, LINES, "[kept:north own:north]").await;
+    until_says(hub, "SELECT string_agg(key, ' ' ORDER BY key) FROM gundb.orphans('line')", "before later").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn device_sends_late_events_in_its_first_session_with_the_hub() {
     let firm = Firm::new(SHARE).await;
     let directory = tempfile::TempDir::new().unwrap();
