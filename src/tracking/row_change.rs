@@ -16,7 +16,7 @@ use crate::tracking::content::{Row, is_same};
 use crate::tracking::options::{home, interleaved, series};
 use crate::tracking::partitions::hidden;
 use crate::tracking::rows::with_relation;
-use crate::tracking::scopes::{children, streams};
+use crate::tracking::scopes::{cascade, children, streams};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::versions::{self, Versions, is_mark_of_move, tid_of};
 use crate::tracking::{blank, commit_trigger, refusal, used_keys};
@@ -78,9 +78,8 @@ impl RowChange<'_> {
             let first = Row::of_slot(self.trigger.tg_trigslot).in_root(self.partition);
             let has_moved = |new: &Row| self.tracked.scope_column().is_some_and(|column| !is_same(column, &first, new));
             let new = (self.event == TRIGGER_EVENT_UPDATE).then(|| self.new_row()).flatten();
-            let keeps_key = |new| self.tracked.key.iter().all(|at| is_same(&self.tracked.columns[*at], &first, new));
-            if self.event != TRIGGER_EVENT_INSERT && !new.as_ref().is_some_and(keeps_key) {
-                children::refuse_cascade(self.tracked, &first)?;
+            if self.event != TRIGGER_EVENT_INSERT {
+                cascade::refuse(self.tracked, self.trigger.tg_relation, &first, new.as_ref())?;
             }
             let moved = new.filter(has_moved);
             for row in [&first].into_iter().chain(&moved) {

@@ -94,3 +94,11 @@ SELECT string_agg(key, ' ' ORDER BY key) FROM unnest('{note, visit}'::regclass[]
 UPDATE note SET memo = memo WHERE id = 'deleted';
 SELECT * FROM page ORDER BY id;
 SELECT sum(differing) FROM gundb.self_check();
+
+-- Nor does a cascade take them.
+ALTER TABLE visit DROP CONSTRAINT visit_card_fkey, ADD FOREIGN KEY (card) REFERENCES patient (card) ON UPDATE CASCADE ON DELETE CASCADE;
+UPDATE patient SET card = 'next' WHERE card = 'moved';
+DELETE FROM patient WHERE card = 'moved';
+DELETE FROM visit WHERE id = 'before';
+UPDATE patient SET card = 'next', ward = 'a' WHERE card = 'moved';
+SELECT * FROM visit ORDER BY id;

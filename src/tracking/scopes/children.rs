@@ -21,7 +21,6 @@ use crate::tracking::lookup::with_latest_row;
 use crate::tracking::options::home;
 use crate::tracking::partitions::hidden;
 use crate::tracking::table::{self, Tracked};
-use gundb_core::StreamId;
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::rc::Rc;
 
@@ -162,7 +161,7 @@ fn row_of<'a>(tracked: &Tracked, texts: impl Iterator<Item = (&'a Column, &'a St
     Ok(row)
 }
 
-fn values<'a>(columns: impl Iterator<Item = &'a Column>, row: &Row) -> Typed<'a> {
+pub fn values<'a>(columns: impl Iterator<Item = &'a Column>, row: &Row) -> Typed<'a> {
     columns.map(|column| (column.type_name.as_str(), arg::of(column.base.0, row.value(column)))).collect()
 }
 
@@ -247,31 +246,6 @@ pub unsafe fn follow(parent: &Tracked, old: &Row, new: &Row) -> Result<()> {
         }
         family.kinship()?.lock_parent(values(family.referred(), new))?;
         family.touch_children(values(family.referred(), new), scope.as_deref())?;
-    }
-    Ok(())
-}
-
-/// Raises an error if the delete of a row, or the change of its key, has reached children whose own parent may be
-/// pending under that key. The statement's snapshot still shows them as they were.
-///
-/// # Safety
-/// The old version of a row of the table.
-pub unsafe fn refuse_cascade(parent: &Tracked, old: &Row) -> Result<()> {
-    let (children, Some(Scoping { group, .. })) = (of(parent)?, parent.scoping()) else { return Ok(()) };
-    let pending = if children.is_empty() { Vec::new() } else { catalog::late_streams(parent.table)? };
-    for child in children.iter().filter(|_| !pending.is_empty()) {
-        let Some(family) = Family::of(child)? else { continue };
-        // SAFETY: the caller's promise.
-        let own = unsafe { parent.scope_of(old)? };
-        for scope in family.kinship()?.scopes_of_children(values(family.referred(), old))? {
-            let stream = format!("{group}/{}", scope.as_deref().unwrap_or_default());
-            if scope != own && pending.contains(&StreamId::of_name(&stream)) && family.has_foreign_key()? {
-                let (child, parent) = (catalog::quoted_table(child.table)?, catalog::quoted_table(parent.table)?);
-                let message = format!("rows of {child} in {stream} refer to this key of table {parent}");
-                let error = Error::new(state::FOREIGN_KEY, message).detail("Their own parent may be in gundb.pending.");
-                return Err(error.hint("Change the row at a site that holds only one of the two scopes.").into());
-            }
-        }
     }
     Ok(())
 }

@@ -10,12 +10,13 @@
 //! | `streams` | the tables of the streams, and the right to write them |
 //! | `appenders` | events of rows, each on its way into its part |
 //! | `children` | the column `gundb_scope` |
-//! | `strays` | children whose parent is in another scope |
+//! | `strays`, `cascade` | children whose parent is in another scope; foreign keys that would change them |
 //! | `gain` | scopes for a table that is tracked already |
 //! | `leave` | `drop_stream` |
 //! | `health` | problems, and `gundb.scope` |
 
 pub mod appenders;
+pub mod cascade;
 pub mod children;
 pub mod choice;
 pub mod declare;

@@ -14,6 +14,10 @@ use pgrx::pg_sys::{AccessShareLock, Datum, Oid};
 /// Maximum size of a table that health reads.
 const SCANNED_BYTES_MAX: i64 = 16 << 20;
 
+/// Leads to the query for such rows.
+pub const ADVICE: &str = "Any UPDATE moves such a row to the parent that has its key now. If that may be a stranger, \
+                          change or delete the row instead. This lists them:";
+
 sql_function! {
     /// `strays(table)`
     fn gundb_strays(call) {
@@ -44,9 +48,7 @@ pub fn problem(child: &Tracked, label: &str) -> Result<Option<Problem>> {
         return Ok(Some(Problem::note(message).command("Run", list)));
     };
     let message = format!("Table {label} has {} whose parent is in another scope or missing.", quantity(count, "row"));
-    let lead = "Any UPDATE moves such a row to the parent that has its key now. If that may be a stranger, \
-                change or delete the row instead. This lists them:";
-    Ok((count > 0).then(|| Problem::warning(Code::Orphans, message).figure("rows", count).command(lead, list)))
+    Ok((count > 0).then(|| Problem::warning(Code::Orphans, message).figure("rows", count).command(ADVICE, list)))
 }
 
 fn parent_of(child: &Tracked) -> Result<Option<Oid>> {

@@ -58,9 +58,7 @@ pub fn is_meant(child: &Change, family: &Family, scope: &Part, key: &str, referr
         for Tenure { from, .. } in
             tenures(family, key, &all.of(key_there)?)?.iter().filter(|it| it.referred == referred)
         {
-            let is_given =
-                from.mark.site == child.mark.site || from.carried.is_some() && from.mark.hlc < child.mark.hlc;
-            if is_given || follows(child, all, Moment::of(from))? {
+            if may_mean(child, all, from)? {
                 return Ok(true);
             }
         }
@@ -70,6 +68,12 @@ pub fn is_meant(child: &Change, family: &Family, scope: &Part, key: &str, referr
     let in_scope = |all: &Histories| is_meant_in(all, &scope.with_prefix(key.to_owned()));
     Ok(with_histories(&old, Visibility::Latest, |all| is_meant_in(all, key))?
         || is_held(&scope)? && with_histories(&scope, Visibility::Latest, in_scope)?)
+}
+
+/// Returns true if a child's author had the event that began a tenure, or wrote it later.
+fn may_mean(child: &Change, parents: &Histories, from: &Change) -> Result<bool> {
+    let is_given = from.mark.site == child.mark.site || from.carried.is_some() && from.mark.hlc < child.mark.hlc;
+    Ok(is_given || follows(child, parents, Moment::of(from))?)
 }
 
 /// An event of a parent.
@@ -98,8 +102,8 @@ fn follows(child: &Change, parents: &Histories, Moment { id, hlc }: Moment) -> R
 /// A former parent has given up its values.
 struct Release {
     at: Moment,
-    /// If it lost a clash, the event by which it got them. The winner's children are as old as its own.
-    since: Option<Moment>,
+    /// The event by which it got them, unless that is forgotten. Another site may have used them at the same time.
+    since: Option<Change>,
 }
 
 /// The values that have passed from a parent to one of another scope.
@@ -158,14 +162,14 @@ impl<'a> Releases<'a> {
             if former.is_none_or(|former| former.part != now.part)
                 || above.map_or(Ok(false), |above| above.leave_over(key, &values, || vec![&from]))?
             {
-                let since = until.clash.is_some().then(|| Moment::of(&from));
+                let since = Some(from);
                 self.by_values.entry(referred).or_default().push(Release { at: Moment::of(&until), since });
             }
         }
         Ok(())
     }
 
-    /// Of a forgotten row, at most the key is left, in the first order of its request.
+    /// Adds the keys of forgotten rows, while their orders have them. The first order of a request counts.
     fn add_forgotten(&mut self, old: &Histories) -> Result<()> {
         let (mut orders, mut seen) = (catalog::order_records(None)?, BTreeSet::new());
         orders.retain(|order| self.is_covered(&order.dot));
@@ -200,7 +204,9 @@ impl<'a> Releases<'a> {
         let Some(change) = changes().into_iter().rfind(refers) else { return Ok(false) };
         with_histories(&self.family.parent.with_part(Part::Own), Visibility::Latest, |old| {
             for Release { at, since } in releases {
-                if !follows(change, old, *at)? && since.map_or(Ok(true), |since| follows(change, old, since))? {
+                if !follows(change, old, *at)?
+                    && since.as_ref().map_or(Ok(true), |since| may_mean(change, old, since))?
+                {
                     return Ok(true);
                 }
             }

@@ -21,7 +21,7 @@ use crate::tracking::scopes::children::Family;
 use crate::tracking::scopes::choice::Choice;
 use crate::tracking::scopes::gain::placement::{if_valid, is_held};
 use crate::tracking::scopes::gain::{first_rows, late};
-use crate::tracking::scopes::{declare, streams};
+use crate::tracking::scopes::{declare, strays, streams};
 use crate::tracking::table::{self, Part, Tracked};
 use crate::tracking::unfinished::{are_written, refuse_unfinished};
 use crate::tracking::{capture, first, merge, refusal};
@@ -98,7 +98,8 @@ fn append_first_rows(tracked: &Tracked, gained: &Gained, returned: &[Part]) -> R
     create_triggers(tracked)?;
     let (label, rows) = (catalog::quoted_table(table)?, quantity(leftovers.len() as u64, "row"));
     let message = format!("table {label} has {rows} without a scope, whose parent was replaced by another row");
-    boundary::warning_with_hint(message, "gundb.orphans() lists them. Any UPDATE moves one to its present parent.")
+    let hint = format!("{} SELECT * FROM gundb.orphans({});", strays::ADVICE, catalog::quote_literal(&label));
+    boundary::warning_with_hint(message, hint)
 }
 
 /// Lets the scope column be set without events.

@@ -286,6 +286,19 @@ async fn late_child_does_not_follow_a_unique_value_into_another_scope() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn child_keeps_its_parent_whose_key_another_site_has_used_and_deleted() {
+    let firm = Firm::new(&format!("ALTER TABLE line DROP CONSTRAINT line_sale_fkey; {SHARE}")).await;
+    let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
+    cut(&north).await;
+    north.run("INSERT INTO sale VALUES ('both', 'north'); INSERT INTO line VALUES ('left', 'both')").await;
+    north.run("DELETE FROM sale WHERE id = 'both'").await;
+    hub.run("INSERT INTO sale VALUES ('both', 'south'); INSERT INTO line VALUES ('kept', 'both')").await;
+    heal(&north).await;
+    hub.run(&SCOPES.replace(r#""product""#, r#""line": {"parent": "sale", "by": "sale"}, "product""#)).await;
+    assert_eq!(hub.value(LINES).await, "[kept:south left n:north secret line:south]");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn device_sends_late_events_in_its_first_session_with_the_hub() {
     let firm = Firm::new(SHARE).await;
     let directory = tempfile::TempDir::new().unwrap();
