@@ -3,12 +3,14 @@
 use crate::catalog::{self, LinkFilters, SchemaTable, quote_identifier};
 use crate::error::Result;
 use crate::pg::boundary::warning_with_hint;
+use crate::pg::partition;
 use crate::tracking::schema::drift::list;
 use crate::tracking::scopes::choice::{Choice, Choices};
-use crate::tracking::table::Tracked;
+use crate::tracking::table::{self, Tracked};
 use crate::tracking::{conflicts, links};
 use gundb_core::quantity;
 use gundb_core::sync::filter::Filter;
+use pgrx::pg_sys::{AccessShareLock, Oid};
 
 fn warn(opening: &str, names: &[String], hint: &str) -> Result<()> {
     if names.is_empty() { Ok(()) } else { warning_with_hint(format!("{opening}: {}", list(names)), hint) }
@@ -47,6 +49,33 @@ pub fn warn_of_conflicts(gaining: &[&Tracked]) -> Result<()> {
     }
     let hint = "The rows stay as they are. gundb.view_history still shows the writes that lost.";
     warn("gaining scopes closes the open conflicts of these tables", &labels, hint)
+}
+
+/// Names the new children with rows that no foreign key binds. Such a row can have outlived its parent without a trace.
+pub fn warn_of_loose_children(choices: &Choices, tables: &[SchemaTable]) -> Result<()> {
+    let mut labels = Vec::new();
+    for table in tables {
+        if let Some(Ok(Choice::Child { by, .. })) = choices.0.get(&table.name)
+            && catalog::references_of(table.oid)?.iter().all(|reference| reference.by != *by)
+            && may_bring_rows(table.oid)?
+        {
+            labels.push(catalog::quoted_table(table.oid)?);
+        }
+    }
+    let hint = "If a former parent's key was used again, its children may go to the new parent's scope. Change or \
+                delete them before the scopes begin.";
+    warn("no foreign key binds the rows of these tables to their parents", &labels, hint)
+}
+
+/// Returns false if a table has scopes already, or is known to be empty. Other sites may have rows of a tracked one.
+fn may_bring_rows(table: Oid) -> Result<bool> {
+    if let Some(tracked) = table::find(table)? {
+        return Ok(tracked.scoping().is_none());
+    }
+    let is_readable = catalog::may_own(table)?
+        && !catalog::has_row_security(table)?
+        && partition::tree(table)?.into_iter().all(|one| partition::try_lock(one, AccessShareLock));
+    Ok(!is_readable || !catalog::is_empty(table)?)
 }
 
 /// Counts the rows whose foreign keys lead into a scope that is not their own.

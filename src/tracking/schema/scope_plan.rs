@@ -110,7 +110,7 @@ impl ScopePlan {
         Some(Refusal { sqlstate: *state::INVALID_PARAMETER, why, fix: Vec::from_iter(fix) })
     }
 
-    /// Warns of what new scopes mean for peers and conflicts, and in a dry run for references.
+    /// Warns of what new scopes mean for peers, conflicts and children, and in a dry run for references.
     pub fn warn(&self, tables: &[SchemaTable], is_dry_run: bool) -> Result<()> {
         if !self.is_first && self.gaining.is_empty() {
             return Ok(());
@@ -118,6 +118,7 @@ impl ScopePlan {
         let gaining = Vec::from_iter(self.gaining.iter().map(|(tracked, _)| &**tracked));
         scope_forecast::warn_of_links(&self.choices, &gaining)?;
         scope_forecast::warn_of_conflicts(&gaining)?;
+        scope_forecast::warn_of_loose_children(&self.choices, tables)?;
         if is_dry_run { scope_forecast::warn_of_references(&self.choices, tables) } else { Ok(()) }
     }
 }
