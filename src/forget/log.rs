@@ -251,7 +251,7 @@ impl RetainedLog for Database {
         })
     }
 
-    fn sends(&self, site: SiteId, stream: &str) -> Result<Option<bool>> {
+    fn sends(&self, stream: &str) -> Result<BTreeMap<SiteId, bool>> {
         let (links, peers) = match self.links.get() {
             Some(known) => known,
             None => {
@@ -261,9 +261,14 @@ impl RetainedLog for Database {
             }
         };
         // A peer may have got the stream before its grant was narrowed, and not have acknowledged that.
-        let (id, its) = (StreamId::of_name(stream), peers.iter().filter(|peer| peer.site == Some(site)));
-        let has_got = its.flat_map(|peer| peer.holds.origins()).any(|(_, other)| other == id);
-        Ok(links.iter().filter(|link| link.site == Some(site)).map(|link| has_got || link.sends(stream)).max())
+        let id = StreamId::of_name(stream);
+        let holders = peers.iter().filter(|peer| peer.holds.origins().any(|(_, other)| other == id));
+        let holders = BTreeSet::from_iter(holders.filter_map(|peer| peer.site));
+        let mut sites = BTreeMap::new();
+        for (site, link) in links.iter().filter_map(|link| Some((link.site?, link))) {
+            *sites.entry(site).or_default() |= holders.contains(&site) || link.sends(stream);
+        }
+        Ok(sites)
     }
 
     fn held_streams(&self) -> Result<Vec<String>> {

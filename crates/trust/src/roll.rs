@@ -4,9 +4,11 @@ use std::collections::BTreeSet;
 
 use gundb_core::SiteId;
 use gundb_core::members::KnownSites;
+use gundb_core::sync::filter::Filter;
 
+use crate::admission::GRANT;
 use crate::register::{Register, site_of_peer};
-use crate::{Expected, Keyring};
+use crate::{Expected, Keyring, Terms};
 
 /// Returns a roll with the sites that this one has met, its authorities, and the revoked sites.
 pub fn roll<K: Keyring>(keyring: &K) -> Result<KnownSites, K::Error> {
@@ -42,4 +44,15 @@ pub fn distrusting_inviter<K: Keyring>(keyring: &K) -> Result<Option<SiteId>, K:
     let register = Register::read(keyring)?;
     let last = register.admitted().find(|one| one.data.site == register.own && !register.is_self(one.dot.site));
     Ok(last.filter(|admission| !admission.data.terms.accepts_any).map(|admission| admission.dot.site))
+}
+
+/// Returns the sites that dial this one and may get a stream: by their invitations, or by one of these grants.
+pub fn callers_getting<K: Keyring>(keyring: &K, stream: &str, grants: &[&str]) -> Result<BTreeSet<SiteId>, K::Error> {
+    let mut callers = Register::read(keyring)?.known;
+    callers.retain(|_, known| {
+        let is_invited = |terms: &Terms| Filter::parse(&terms.pull).is_ok_and(|pull| pull.matches(stream));
+        let mut used = known.ways.iter().filter_map(|way| way.strip_prefix(GRANT));
+        known.terms.as_ref().is_some_and(is_invited) || used.any(|grant| grants.contains(&grant))
+    });
+    Ok(callers.into_keys().collect())
 }

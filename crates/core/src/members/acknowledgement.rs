@@ -82,6 +82,9 @@ pub(crate) struct Consent {
     /// True for a group, if the member holds only those of its scopes that have consents of their own.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lists_scopes: bool,
+    /// The sites to which it sends a scope, except the closing site. They may hold it before they can say so.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub sent_to: BTreeSet<Uuid>,
     /// Its own events, which the context may not cover.
     #[serde(with = "as_text", skip_serializing_if = "Clock::is_empty")]
     pub own: Clock,

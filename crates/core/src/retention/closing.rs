@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use uuid::Uuid;
 
-use super::group::{holds_scope, is_group};
+use super::group::{ScopeHolders, is_group};
 use super::setting::{SLACK_MS, pause_ms, stamp, step_ms};
 use super::{Closing, Cuts, RetainedLog, Settings};
 use crate::fold::REVERTED;
@@ -54,19 +54,40 @@ impl<'a> ClosedHistory<'a> {
             .then(|| Closing { has_events: true, ..self.closing.clone() })
     }
 
-    /// Returns the consent for a site's next acknowledgement.
-    pub(super) fn consent(&self, own: SiteId) -> Consent {
+    fn is_scope(&self) -> bool {
+        self.stream != self.closing.stream
+    }
+
+    /// Returns the consent for this site's next acknowledgement.
+    pub(super) fn consent<L: RetainedLog>(&self, log: &L, own: SiteId) -> Result<Consent, L::Error> {
         let written = self.held.of_site(own);
-        Consent {
+        Ok(Consent {
             closing: self.stated.id,
             has_events: !self.held.is_empty(),
             lists_scopes: is_group(&self.stream),
+            sent_to: self.sent_to(log, own)?,
             own: self
                 .members
                 .last_acknowledgement(own)
                 .map(|last| written.difference(&last.context))
                 .unwrap_or(written),
+        })
+    }
+
+    /// Returns true if this site's last consent still holds. A new receiver need not be announced: no cut passes the
+    /// time of its grant without a further acknowledgement, which names it.
+    pub(super) fn upholds<L: RetainedLog>(&self, log: &L, own: SiteId, said: &Consent) -> Result<bool, L::Error> {
+        let is_still_sent = said.sent_to.is_empty() || said.sent_to.is_subset(&self.sent_to(log, own)?);
+        Ok(is_still_sent && said.has_events != self.held.is_empty())
+    }
+
+    /// Returns the sites to which this one sends a scope. The closing site need not tell itself of its links.
+    fn sent_to<L: RetainedLog>(&self, log: &L, own: SiteId) -> Result<BTreeSet<Uuid>, L::Error> {
+        if !self.is_scope() || own == self.site() || self.held.is_empty() {
+            return Ok(BTreeSet::new());
         }
+        let sent = log.sends(&self.stream)?.into_iter().filter(|(site, is_sent)| *is_sent && *site != self.site());
+        Ok(sent.map(|(site, _)| site.0).collect())
     }
 
     /// Returns the stamp before which a member lets the history be cut. None until it has acknowledged twice that it
@@ -94,12 +115,12 @@ impl<'a> ClosedHistory<'a> {
     /// Returns the members that hold the stream, each with the stamp before which it lets the history be cut.
     fn limits<L: RetainedLog>(&self, log: &L) -> Result<Vec<(Hlc, SiteId)>, L::Error> {
         let (id, mut limits) = (StreamId::of_name(&self.stream), Vec::new());
-        let is_scope = self.stream != self.closing.stream;
+        let holders = self.is_scope().then(|| ScopeHolders::read(log, self.members, &self.stream)).transpose()?;
         for site in self.members.sites().filter(|site| !self.members.is_gone(*site)) {
             // Only the closing site needs to be sure. Other sites cannot tell the scopes of a silent member.
-            if is_scope
+            if let Some(holders) = &holders
                 && site != self.site()
-                && !holds_scope(log, self.members, site, &self.stream, id)?.unwrap_or(log.site() == self.site())
+                && !holders.include(log, site, id)?.unwrap_or(log.site() == self.site())
             {
                 continue;
             }
@@ -112,7 +133,7 @@ impl<'a> ClosedHistory<'a> {
             let has_events =
                 consent.map_or_else(|| !seen.is_empty() || !self.held.of_site(site).is_empty(), |one| one.has_events);
             // The events that came before the closing have gone wherever it has, unless a filter stops them.
-            if is_scope || has_events || !self.closing.has_events {
+            if self.is_scope() || has_events || !self.closing.has_events {
                 let theirs = consent.iter().fold(seen, |seen, consent| seen.join(&consent.own));
                 // The late events of a revoked site may never come here, and are reverted if they do.
                 let theirs = theirs.restrict(|author, _| !self.members.is_revoked(author));

@@ -2,6 +2,8 @@
 //!
 //! Invariant: no stream has such a name. So a site of 0.4.0 consents to no cut of a scope, and pledges none.
 
+use std::collections::BTreeMap;
+
 use super::RetainedLog;
 use crate::members::Members;
 use crate::sync::filter::system_stream;
@@ -42,29 +44,41 @@ pub fn group_of_table<L: RetainedLog>(log: &L, stream: &str) -> Result<Option<St
     Ok(None)
 }
 
-/// Returns whether a member holds a scope of a closed group, or is to get it from this site. None if nothing tells.
-pub(super) fn holds_scope<L: RetainedLog>(
-    log: &L,
-    members: &Members,
-    site: SiteId,
-    stream: &str,
-    id: StreamId,
-) -> Result<Option<bool>, L::Error> {
-    let last = members.last_acknowledgement(site);
-    let consent = |name: &str| last?.statement.consents.get(name);
-    let of_group = group_of(stream).and_then(|group| consent(&group));
-    let written = members.clock().lanes(site, id);
-    let mut has_events = consent(stream).is_some_and(|consent| consent.has_events);
-    match last {
-        // A context goes on covering a scope that its site has dropped.
-        Some(last) if of_group.is_some_and(|consent| consent.lists_scopes) => {
-            for &(lane, seq) in written {
-                let head = crate::Dot { site, stream: id, lane, seq };
-                has_events = has_events || log.event(&head)?.is_none_or(|event| !last.has_seen(&event));
-            }
-        }
-        Some(last) if last.context.origins().any(|(_, other)| other == id) => has_events = true,
-        _ => has_events |= !written.is_empty(),
+/// The knowledge of who holds a scope of a closed group, or is to get it.
+pub(super) struct ScopeHolders<'a> {
+    members: &'a Members,
+    stream: &'a str,
+    /// Whether a link sends it to a site: one of this site, or one of which another member has told.
+    sent: BTreeMap<SiteId, bool>,
+}
+
+impl<'a> ScopeHolders<'a> {
+    pub fn read<L: RetainedLog>(log: &L, members: &'a Members, stream: &'a str) -> Result<Self, L::Error> {
+        let senders = members.sites().filter(|site| !members.is_gone(*site));
+        let consents = senders.filter_map(|site| members.last_acknowledgement(site)?.statement.consents.get(stream));
+        let mut sent = log.sends(stream)?;
+        sent.extend(consents.flat_map(|consent| &consent.sent_to).map(|site| (SiteId(*site), true)));
+        Ok(ScopeHolders { members, stream, sent })
     }
-    Ok(if has_events { Some(true) } else { log.sends(site, stream)?.or(of_group.map(|_| false)) })
+
+    /// Returns whether a member is among them. None if nothing tells.
+    pub fn include<L: RetainedLog>(&self, log: &L, site: SiteId, id: StreamId) -> Result<Option<bool>, L::Error> {
+        let last = self.members.last_acknowledgement(site);
+        let consent = |name: &str| last?.statement.consents.get(name);
+        let of_group = group_of(self.stream).and_then(|group| consent(&group));
+        let written = self.members.clock().lanes(site, id);
+        let mut has_events = consent(self.stream).is_some_and(|consent| consent.has_events);
+        match last {
+            // A context goes on covering a scope that its site has dropped.
+            Some(last) if of_group.is_some_and(|consent| consent.lists_scopes) => {
+                for &(lane, seq) in written {
+                    let head = crate::Dot { site, stream: id, lane, seq };
+                    has_events = has_events || log.event(&head)?.is_none_or(|event| !last.has_seen(&event));
+                }
+            }
+            Some(last) if last.context.origins().any(|(_, other)| other == id) => has_events = true,
+            _ => has_events |= !written.is_empty(),
+        }
+        Ok(if has_events { Some(true) } else { self.sent.get(&site).copied().or(of_group.map(|_| false)) })
+    }
 }

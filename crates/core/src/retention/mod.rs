@@ -42,7 +42,7 @@ mod status;
 mod window;
 mod witness;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::forget::Log;
 use crate::tracked::Cut;
@@ -94,9 +94,9 @@ pub trait RetainedLog: Log {
     fn receivers(&self, _stream: &str) -> Result<BTreeSet<SiteId>, Self::Error> {
         Ok(BTreeSet::new())
     }
-    /// Returns whether a link of this site sends a stream to another site; None if it knows no link with that site.
-    fn sends(&self, _site: SiteId, _stream: &str) -> Result<Option<bool>, Self::Error> {
-        Ok(None)
+    /// Returns the sites with which this one has a link, each with whether a link sends it the stream.
+    fn sends(&self, _stream: &str) -> Result<BTreeMap<SiteId, bool>, Self::Error> {
+        Ok(BTreeMap::new())
     }
     /// Returns the names of the streams that have arrived.
     fn held_streams(&self) -> Result<Vec<String>, Self::Error> {

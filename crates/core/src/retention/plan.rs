@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use uuid::Uuid;
 
-use super::group::holds_scope;
+use super::group::ScopeHolders;
 use super::setting::window_at;
 use super::witness::Testimony;
 use super::{
@@ -191,8 +191,8 @@ impl Plan {
         }
         // Events that this site had at its setting have gone wherever the setting has, unless a filter stops them. A
         // peer that is to get them may only have no table for them yet.
-        let is_scope = settings.is_scope(stream);
-        let receivers = if is_scope { BTreeSet::new() } else { log.receivers(stream)? };
+        let holders = settings.is_scope(stream).then(|| ScopeHolders::read(log, members, stream)).transpose()?;
+        let receivers = if holders.is_some() { BTreeSet::new() } else { log.receivers(stream)? };
         let lacks_stream = |last: &Acknowledgement| {
             *has_events
                 && !receivers.contains(&last.event.dot.site)
@@ -203,9 +203,9 @@ impl Plan {
         let mut witnesses = Vec::new();
         for site in members.sites().filter(|site| *site != settings.own && !members.is_gone(*site)) {
             let last = members.last_acknowledgement(site);
-            let holds = match is_scope {
-                true => holds_scope(log, members, site, stream, id)? != Some(false),
-                false => !last.is_some_and(lacks_stream),
+            let holds = match &holders {
+                Some(holders) => holders.include(log, site, id)? != Some(false),
+                None => !last.is_some_and(lacks_stream),
             };
             if holds {
                 witnesses.push((Blocker::Member(site), last.map(|last| Testimony::of_member(last, &self.held))));

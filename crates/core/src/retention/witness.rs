@@ -49,9 +49,12 @@ pub fn promises<L: RetainedLog>(
     settings: &Settings,
     now_ms: u64,
 ) -> Result<Promises, L::Error> {
-    let consent =
-        |name: &str| Some((name.to_owned(), ClosedHistory::of(settings, members, name)?.consent(settings.own)));
-    let consents = settings.closed_streams().filter_map(consent).collect();
+    let mut consents = BTreeMap::new();
+    for name in settings.closed_streams() {
+        if let Some(closed) = ClosedHistory::of(settings, members, name) {
+            consents.insert(name.to_owned(), closed.consent(log, settings.own)?);
+        }
+    }
     Ok(Promises { pledges: pledges(log, members, settings, now_ms)?, consents })
 }
 
@@ -132,9 +135,9 @@ pub fn acknowledgement_due<L: RetainedLog>(
     due.extend(last.is_some_and(|last| last.statement.consents.keys().any(is_dropped)).then_some(0));
     for name in closed_streams {
         let Some(closed) = ClosedHistory::of(settings, members, name) else { continue };
-        let said = last.and_then(|last| last.statement.consents.get(name)).map(|consent| consent.has_events);
-        let limit =
-            closed.limit_of(log, settings.own)?.filter(|_| said == Some(closed.consent(settings.own).has_events));
+        let said = last.and_then(|last| last.statement.consents.get(name));
+        let is_upheld = said.map_or(Ok(false), |said| closed.upholds(log, settings.own, said))?;
+        let limit = closed.limit_of(log, settings.own)?.filter(|_| is_upheld);
         due.push(match limit {
             None => 0,
             Some(limit) if closed.needs_more_than(log, limit)? => last_ms + closed.pause_ms(),

@@ -1,6 +1,6 @@
 //! A site as core's [`Log`]. Most faults of forgetting are planted here.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::forget::{ForgetError, Log, LogMut, NewEvent, Order, Record, is_order};
 use gundb_core::retention::{Final, Hole, RetainedLog, RetentionError};
@@ -207,8 +207,8 @@ impl RetainedLog for Site {
         gundb_site::retention::receivers(self, self.links()?, stream, |_| Ok(Vec::new()))
     }
 
-    fn sends(&self, _: SiteId, _: &str) -> Result<Option<bool>, Failure> {
-        Ok(None)
+    fn sends(&self, _: &str) -> Result<BTreeMap<SiteId, bool>, Failure> {
+        Ok(BTreeMap::new())
     }
 
     /// Only groups of scopes need the names, and the simulator has none.

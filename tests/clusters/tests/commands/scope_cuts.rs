@@ -4,9 +4,13 @@ use super::Store;
 use super::console::log_in_at;
 use super::scopes::{CONFLICTS, Firm, LINES, SALES, SCOPES, cut, heal};
 use super::world::has;
+use crate::nodes::free_port;
 use crate::scripted::until;
 use crate::trust::{dump, until_says};
 use gundb_clusters::Session;
+use gundb_clusters::daemon::Daemon;
+use std::fs::OpenOptions;
+use std::io::Write;
 
 const CLOSE: &str = "SET LOCAL ROLE app; SELECT gundb.close_history('line', '1 s')";
 const KEEP: &str = "SELECT gundb.set_retention('sale', '1 s', 'hub')";
@@ -72,6 +76,53 @@ async fn shop_that_is_away_holds_up_only_its_own_scope() {
     shows(hub, "[n:south:21 w:west:20]", "[n:south]").await;
     let stored = dump(&firm.server, "north");
     assert!(!["secret line", "secret code", "sale/secret"].iter().any(|it| stored.contains(it)));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn member_holds_up_a_scope_that_another_site_would_send_it() {
+    let firm = Firm::new(SCOPES).await;
+    let (hub, north, kiosk) = (&firm.hub, firm.shop("north", "north").await, firm.server.database("kiosk").await);
+    let scope = "'{*, !*/*, */north}'";
+    hub.run(&format!("SELECT gundb.grant_peer('gundb_north', {scope}, {scope}, 'any'); {CLOSE}")).await;
+    kiosk.run("SELECT gundb.set_site_name('kiosk'), gundb.grant_peer('postgres', accept => 'any')").await;
+    north.run(&format!("SELECT gundb.add_peer('kiosk', '{}', push => '{{*, !*/*}}')", firm.at("kiosk").at)).await;
+    let site = kiosk.value("SELECT site FROM gundb.own_run").await;
+    until(hub, &format!("SELECT count(data->'consents') > 0 FROM gundb.definition WHERE site = '{site}'")).await;
+
+    // The kiosk may get the scope from now on, but its last word is that it has none.
+    north.run("SELECT gundb.pause_peer('kiosk')").await;
+    until(&north, "SELECT bool_or(state = 'paused') FROM gundb.peer_status").await;
+    north.run("SELECT gundb.alter_peer('kiosk', push => '{*}')").await;
+    sell(hub).await;
+    is_cut(hub, "south").await;
+    until_says(hub, HEALTH, "Cutting the history of scope/north is held up: site kiosk.").await;
+    assert_eq!(hub.number("SELECT count(last_cut) FROM gundb.retention").await, 1);
+    north.run("SELECT gundb.alter_peer('kiosk', push => '{*, !*/*}')").await;
+    is_cut(hub, "north").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn edge_node_names_the_devices_to_which_it_sends_a_scope() {
+    let firm = Firm::new(SCOPES).await;
+    let (directory, address) = (tempfile::TempDir::new().unwrap(), format!("127.0.0.1:{}", free_port()));
+    let store = |name| Store { at: directory.path().join(name).display().to_string() };
+    let (depot, hub) = (store("depot"), firm.at("hub"));
+    let line = hub.at.replace("postgres@", "");
+    depot.says(&["join", hub.says(&["invite", "depot", "--accept", "any", "--address", &line]).trim()]);
+    let mut configuration = OpenOptions::new().append(true).open(format!("{}/gundb.toml", depot.at)).unwrap();
+    writeln!(configuration, "[listen]\naddress = '{address}'").unwrap();
+    let _daemon = Daemon::start(&depot.at, &[]);
+    for scope in ["north", "south"] {
+        let code = depot.says(&["invite", scope, "--scope", scope, "--address", &format!("grpc://{address}")]);
+        store(scope).says(&["join", code.trim()]);
+        store(scope).says(&["sync", "--once"]);
+    }
+    firm.hub.run(CLOSE).await;
+    let receivers = "SELECT string_agg(DISTINCT c.key || ' ' || (a.data->>'name'), ', ')
+                       FROM gundb.definition d, jsonb_each(d.data->'consents') c, gundb.definition a
+                      WHERE a.type = 'SiteNamed' AND c.value->'sent_to' ? a.site::text";
+    until(&firm.hub, &format!("SELECT ({receivers}) IS NOT NULL")).await;
+    assert_eq!(firm.hub.value(receivers).await, "scope/north north, scope/south south");
 }
 
 #[tokio::test(flavor = "multi_thread")]

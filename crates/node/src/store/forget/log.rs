@@ -188,8 +188,12 @@ macro_rules! log {
                 })
             }
 
-            fn sends(&self, site: SiteId, stream: &str) -> Result<Option<bool>> {
-                Ok(self.receivers(stream)?.contains(&site).then_some(true))
+            fn sends(&self, stream: &str) -> Result<BTreeMap<SiteId, bool>> {
+                let links = links::all(self.parts().0, self.directory())?;
+                let grants = links.iter().filter(|link| !link.is_peer && link.push.matches(stream));
+                let grants = Vec::from_iter(grants.map(|grant| grant.name.as_str()));
+                let callers = gundb_trust::callers_getting(&Keys::of(self), stream, &grants)?;
+                Ok(self.receivers(stream)?.union(&callers).map(|site| (*site, true)).collect())
             }
 
             fn held_streams(&self) -> Result<Vec<String>> {
