@@ -106,6 +106,15 @@ pub fn is_being_restored() -> Result<bool> {
     Ok(!is_whole)
 }
 
+/// Returns whether pg_restore is connected, and this process is not among its own. With several jobs, it may complete
+/// all streams before it loads the extension's tables.
+pub fn is_beside_pg_restore() -> Result<bool> {
+    let statement = "SELECT FROM pg_catalog.pg_stat_activity
+                      WHERE datname = current_database() AND application_name = 'pg_restore'
+                        AND current_setting('application_name') <> 'pg_restore'";
+    spi::connect(|spi| Ok(!spi.run(statement, &[], Mode::Read, 1)?.is_empty()))
+}
+
 /// Invalidates the caches of [`current_streams`] and [`is_being_restored`].
 pub fn clear_stream_cache() {
     CHANGES.set(CHANGES.get() + 1);

@@ -5,7 +5,7 @@
 
 use crate::catalog::{self, site_if_any};
 use crate::error::{Error, Result, internal, state};
-use crate::log::heads;
+use crate::log::{heads, restore};
 use crate::pg::datum::MICROSECONDS_1970_TO_2000;
 use crate::pg::scan::Visibility;
 use crate::pg::{advisory, random};
@@ -88,7 +88,7 @@ fn draw(database: &Database) -> Result<()> {
     let mark = catalog::stored_mark()?;
     let site = match last {
         Some((site, _)) => *site.0.as_bytes(),
-        None => random_site()?,
+        None => restore::refuse_new_identity().and_then(|()| random_site())?,
     };
     let run = random_run()?;
     let started = Hlc::tick(mark, now_ms()).ok_or_else(end_of_time)?;

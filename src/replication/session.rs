@@ -10,7 +10,7 @@
 
 use crate::catalog::{self, Grant, PeerStatusUpdate};
 use crate::error::{Error, Failure, Result, internal, state};
-use crate::log::run;
+use crate::log::{restore, run};
 use crate::pg::call::Call;
 use crate::pg::spi::{as_owner, with_latest_snapshot};
 use crate::pg::{boundary, datum};
@@ -104,8 +104,10 @@ pub fn client_left() -> Result<()> {
     with_latest_snapshot(|| catalog::find_extension()?.map_or(Ok(()), |_| catalog::end_own_sessions()))
 }
 
-/// Returns whether the session user has a grant. Raises an error if it has none, and no invited site could need none.
+/// Returns whether the session user has a grant. Raises an error if it has none, and no invited site could need none;
+/// and during a restore, which may not have brought the grants yet.
 pub fn has_grant() -> Result<bool> {
+    restore::refuse_peer()?;
     // SAFETY: reads who has connected.
     if catalog::grant_of(unsafe { pg_sys::GetSessionUserId() })?.is_none() && catalog::has_invited()? {
         return Ok(false);

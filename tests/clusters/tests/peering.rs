@@ -153,6 +153,32 @@ async fn restored_site_dials_and_applies_pending_events() {
     }
 }
 
+/// The restore is held between its sections, since a caller may come at any moment of it.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn site_keeps_its_identity_although_it_is_called_during_its_restore() {
+    let cluster = Cluster::start(&Postgres::fifteen(), &[]);
+    let original = cluster.database("shop").await;
+    original.run("SELECT gundb.create_stream('moves'), gundb.grant_peer('postgres')").await;
+    original.run("CREATE DATABASE restored").await;
+    let dump = cluster.home().join("shop.dump");
+    run(cluster.client("pg_dump").args(["-Fc", &format!("--file={}", dump.display()), "shop"]));
+    let load = |section| run(cluster.client("pg_restore").args(["-d", "restored", "--section", section]).arg(&dump));
+    let (hello, append) = ("SELECT gundb.session_hello('\\x00')", "SELECT gundb.set_site_name('early')");
+    load("pre-data");
+    let (caller, job) = (cluster.connect("restored").await, cluster.connect("restored").await);
+    assert_eq!(caller.refusal(hello).await, "55000");
+    job.run("SET application_name = pg_restore").await;
+    assert_eq!(caller.refusal(append).await, "55000");
+    load("data");
+    load("post-data");
+    // A job of a parallel restore may still be loading the extension's tables.
+    assert_eq!(caller.refusal(hello).await, "55000");
+    job.run("RESET application_name").await;
+    comes_to(&caller, "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'pg_restore'", "0").await;
+    assert_eq!(caller.refusal(hello).await, "22P03");
+    assert_eq!(caller.value("SELECT gundb.site_id()").await, original.value("SELECT gundb.site_id()").await);
+}
+
 fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
