@@ -3,6 +3,7 @@
 use crate::catalog::tracked_schemas::select;
 use crate::catalog::{quote_identifier, rows_label, table_label};
 use crate::error::Result;
+use crate::pg::activity::is_own_transaction;
 use crate::pg::spi::{self, Arg, Mode, arg, as_table_owner};
 use pgrx::pg_sys::Oid;
 
@@ -156,11 +157,19 @@ impl Kinship {
         run_as_owner(self.child, &statement, &args)
     }
 
-    /// Returns the scopes in which the active snapshot shows children of a parent.
+    /// Returns the scopes in which the active snapshot shows children of a parent. A child that this transaction has
+    /// written before its parent does not count, since it gets its scope at the commit.
     pub fn scopes_of_children(&self, values: Typed) -> Result<Vec<Option<String>>> {
         let (condition, args) = condition(self.pairs.iter().map(|(by, _, equals)| (by, equals)), values);
-        let query = format!("SELECT DISTINCT {SCOPE_COLUMN} FROM {} WHERE {condition}", rows_label(self.child)?);
-        let read = |spi: &spi::Spi| Ok(spi.run(&query, &args, Mode::Read, 0)?.iter().map(|row| row.text(1)).collect());
+        let query = format!(
+            "SELECT DISTINCT {SCOPE_COLUMN}, CASE WHEN {SCOPE_COLUMN} IS NULL THEN xmin::text::bigint END
+               FROM {} WHERE {condition}",
+            rows_label(self.child)?
+        );
+        let is_placed = |row: &spi::Row| row.int8(2).is_none_or(|writer| !is_own_transaction(writer as u32));
+        let read = |spi: &spi::Spi| {
+            Ok(spi.run(&query, &args, Mode::Read, 0)?.iter().filter(is_placed).map(|row| row.text(1)).collect())
+        };
         as_table_owner(self.child, || spi::connect(read))
     }
 

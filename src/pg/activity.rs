@@ -1,6 +1,6 @@
 //! The state of this process in `pg_stat_activity`, and that of the server.
 //!
-//! Unsafe: PostgreSQL's function for the state.
+//! Unsafe: PostgreSQL's functions for the state.
 
 use core::ffi::CStr;
 use pgrx::pg_sys::{self, BackendState};
@@ -18,6 +18,12 @@ pub fn report_active(what: &CStr) {
 pub fn report_idle() {
     // SAFETY: no text is allowed.
     unsafe { pg_sys::pgstat_report_activity(BackendState::STATE_IDLE, core::ptr::null()) }
+}
+
+/// Returns true for the id of this process's transaction, and of its subtransactions that have not aborted.
+pub fn is_own_transaction(id: u32) -> bool {
+    // SAFETY: compares with this process's own state, and accepts any number.
+    unsafe { pg_sys::TransactionIdIsCurrentTransactionId(id.into()) }
 }
 
 /// Returns true if a shutdown has begun. A smart one signals no process before all clients have left, but says so in

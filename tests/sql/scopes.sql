@@ -78,6 +78,16 @@ SELECT count(*) FROM gundb.revert('scope/west', ARRAY(SELECT id FROM tracked."sc
 COMMIT;
 :news
 
+-- A cascade reaches a child that came before its parent.
+BEGIN;
+SAVEPOINT early;
+INSERT INTO line (id, sale) VALUES (70, 70);
+RELEASE early;
+INSERT INTO sale VALUES (70, 'north', 1);
+DELETE FROM sale WHERE id = 70;
+COMMIT;
+SELECT count(*) FROM line WHERE id = 70;
+
 -- No detour leads to a table that was meant to have scopes, and goes to all sites.
 SELECT gundb.untrack_table('product');
 SELECT result, why FROM gundb.track_schema(tables => '{product}', options => '{"product": {"scope": "id"}}');
