@@ -218,7 +218,8 @@ impl Copier<'_> {
                 Parent::Gone => is_gone = true,
                 // Only the hub is sure to hear of a delete.
                 Parent::Elsewhere => is_gone = !self.is_hub,
-                Parent::Unknown => {}
+                // The key may have got its first row in a scope, long after the child was written.
+                Parent::Unknown => is_gone = !leftovers::is_meant(change, family, &by_table()?.part, &key, &texts)?,
             }
         }
         if matches!(change.action, Action::Insert(_)) && self.search.part_with(tracked, change.id)?.is_some() {

@@ -286,6 +286,20 @@ async fn late_child_does_not_follow_a_unique_value_into_another_scope() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn late_child_without_a_parent_does_not_go_to_the_scope_that_takes_the_key_later() {
+    let firm = Firm::new(&format!("ALTER TABLE line DROP CONSTRAINT line_sale_fkey; {SHARE}")).await;
+    let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
+    cut(&north).await;
+    north.run("INSERT INTO line VALUES ('alone', 'later')").await;
+    hub.run(&SCOPES.replace(r#""product""#, r#""line": {"parent": "sale", "by": "sale"}, "product""#)).await;
+    hub.run("INSERT INTO sale VALUES ('later', 'south')").await;
+    heal(&north).await;
+    until_says(hub, LINES, "alone").await;
+    assert_eq!(hub.value(LINES).await, "[alone n:north secret line:south]");
+    assert_eq!(hub.value("SELECT key FROM gundb.orphans('line')").await, "alone");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn child_keeps_its_parent_whose_key_another_site_has_used_and_deleted() {
     let firm = Firm::new(&format!("ALTER TABLE line DROP CONSTRAINT line_sale_fkey; {SHARE}")).await;
     let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
