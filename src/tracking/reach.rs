@@ -11,10 +11,9 @@ use crate::tracking::first;
 use crate::tracking::links::{CHECK_EVERY, is_sent_to_nobody};
 use crate::tracking::table::Tracked;
 use gundb_core::health::{Code, Problem};
-use gundb_core::{Clock, SiteId, quantity};
+use gundb_core::{Clock, Dot, SiteId, quantity};
 use pgrx::PgLogLevel;
 use pgrx::pg_sys::Oid;
-use std::collections::BTreeSet;
 use std::time::Instant;
 
 const REMEDY: &str = "Add the table's stream to push here, or in gundb.grant_peer at the peer. If this site is only to \
@@ -54,17 +53,23 @@ pub fn problem(tracked: &Tracked, held: &Clock) -> Result<Option<Problem>> {
     if !held.iter().any(|head| own.contains(&head.site)) || !is_cut_off(tracked)? {
         return Ok(None);
     }
-    let (label, count) = (catalog::quoted_table(tracked.table)?, count_unsent(tracked.stream_table()?, held, &own)?);
+    let label = catalog::quoted_table(tracked.table)?;
+    let count =
+        count_unsent(tracked.stream_table()?, &held.restrict(|site, _| own.contains(&site)), &taken(|_| true)?)?;
     let message = format!("Table {label} has {} that no peer takes.", quantity(count, "change"));
     Ok((count > 0).then(|| Problem::warning(Code::ChangesUnsent, message).figure("changes", count).advise(REMEDY)))
 }
 
-/// Returns the number of these sites' changes in a history that no peer is known to have, and that are not reverted.
-pub fn count_unsent(history: Oid, held: &Clock, own: &BTreeSet<SiteId>) -> Result<u64> {
-    let taken = catalog::held_by_peers()?.iter().fold(Clock::new(), |taken, peer| taken.join(&peer.holds));
-    let lanes = held.iter().filter(|head| own.contains(&head.site));
+/// Returns the events that any of some peers is known to have.
+pub fn taken(counts: impl Fn(Option<SiteId>) -> bool) -> Result<Clock> {
+    let peers = catalog::held_by_peers()?.into_iter().filter(|peer| counts(peer.site));
+    Ok(peers.fold(Clock::new(), |taken, peer| taken.join(&peer.holds)))
+}
+
+/// Returns the number of changes in some lanes of a history that are not taken, and not reverted.
+pub fn count_unsent(history: Oid, lanes: &Clock, taken: &Clock) -> Result<u64> {
     let after =
-        Vec::from_iter(lanes.map(|head| gundb_core::Dot { seq: taken.get(head.site, head.stream, head.lane), ..head }));
+        Vec::from_iter(lanes.iter().map(|head| Dot { seq: taken.get(head.site, head.stream, head.lane), ..head }));
     let count = spi::as_table_owner(history, || catalog::count_changes_after(history, &after))?;
     Ok(count.unsigned_abs())
 }

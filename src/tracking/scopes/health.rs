@@ -6,11 +6,10 @@ use crate::pg::call::ret;
 use crate::pg::datum;
 use crate::pg::scan::Visibility;
 use crate::sql_function;
-use crate::tracking::declarations::own_sites;
 use crate::tracking::schema::drift::list;
 use crate::tracking::scopes::streams::is_hub;
+use crate::tracking::scopes::upstream::Upstream;
 use crate::tracking::table::{self, Tracked};
-use crate::tracking::{links, reach};
 use crate::view::build::clock_of;
 use crate::view::online_build::with_stream;
 use gundb_core::health::{Code, Problem};
@@ -51,20 +50,24 @@ fn held(part: &Tracked) -> Result<Clock> {
 
 /// Returns the problems of the scopes of a table's group.
 pub fn problems(tracked: &Tracked) -> Result<Vec<Problem>> {
-    let links = if is_hub(tracked)? { Vec::new() } else { links::all()? };
+    if is_hub(tracked)? {
+        return Ok(Vec::new());
+    }
+    let upstream = Upstream::of(tracked)?;
+    let (links, peer) = (&upstream.links, upstream.noun());
     let (mut found, mut stale) = (Vec::new(), Vec::new());
     for part in if links.is_empty() { Vec::new() } else { tracked.parts()? } {
         let name = part.stream_name();
         stale.extend((!links.iter().any(|link| link.brings(name))).then(|| name.to_owned()));
         if !links.iter().any(|link| link.sends(name)) {
-            let count = reach::count_unsent(part.stream_table()?, &held(&part)?, &own_sites()?)?;
-            let message = format!("Scope {name} has {} that no peer takes.", quantity(count, "change"));
+            let count = upstream.count_unsent(part.stream_table()?, &held(&part)?)?;
+            let message = format!("Scope {name} has {} that no {peer} takes.", quantity(count, "change"));
             let problem = Problem::warning(Code::ChangesUnsent, message).about(name).figure("changes", count);
             found.extend((count > 0).then(|| problem.advise("Let a peer take it again, or revert these changes.")));
         }
     }
     found.extend(stale.first().map(|first| {
-        let message = format!("No peer sends {}, so those rows are not updated here.", list(&stale));
+        let message = format!("No {peer} sends {}, so those rows are not updated here.", list(&stale));
         let drop = format!("SELECT gundb.drop_stream({});", catalog::quote_literal(first));
         Problem::warning(Code::ScopeNotSent, message)
             .about_all(&stale)

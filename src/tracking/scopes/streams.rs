@@ -9,6 +9,7 @@ use crate::tracking::declarations::own_sites;
 use crate::tracking::schema::rules::Rules;
 use crate::tracking::table::{Part, Tracked};
 use crate::tracking::{links, part};
+use gundb_core::SiteId;
 use gundb_core::tracked::TABLE_TRACKED;
 use pgrx::pg_sys::Oid;
 use std::cell::Cell;
@@ -55,9 +56,13 @@ pub fn may_write(part: &Tracked) -> Result<bool> {
     Ok(is_hub(part)? || !links::is_sent_to_nobody(part.stream_name())?)
 }
 
-/// Returns true at the site that begins the tables of a table's schema, or else at the one that has begun the table.
+/// Returns the site that begins the tables of a table's schema, or else the one that has begun the table.
+pub fn hub_of(tracked: &Tracked) -> Result<Option<SiteId>> {
+    Ok(Rules::read(&catalog::qualified_name(tracked.table)?.schema)?.beginner().or(tracked.declarations.origin))
+}
+
 pub fn is_hub(tracked: &Tracked) -> Result<bool> {
-    let hub = Rules::read(&catalog::qualified_name(tracked.table)?.schema)?.beginner().or(tracked.declarations.origin);
+    let hub = hub_of(tracked)?;
     Ok(own_sites()?.iter().any(|site| Some(*site) == hub))
 }
 

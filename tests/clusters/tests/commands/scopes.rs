@@ -164,6 +164,40 @@ async fn move_arrives_whole_and_a_withdrawn_scope_can_be_dropped() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn district_keeps_a_withdrawn_scope_while_the_hub_lacks_changes_of_its_shop() {
+    let firm = Firm::new(SCOPES).await;
+    let (hub, district) = (&firm.hub, firm.shop("district", "north,south").await);
+    let grant = async |scopes: &str| {
+        let streams = format!("'{{*, !*/*, {scopes}}}'");
+        hub.run(&format!("SELECT gundb.grant_peer('gundb_district', {streams}, {streams}, 'any')")).await;
+    };
+    grant("*/north, */south").await;
+    let directory = tempfile::TempDir::new().unwrap();
+    let (till, at) = (Store { at: directory.path().join("till").display().to_string() }, firm.at("district"));
+    let code = at.says(&["invite", "till", "--scope", "south", "--address", &at.at.replace("postgres@", "")]);
+    till.says(&["join", code.trim()]);
+    let sell = |key| {
+        till.says(&["append", "scope/south", "Inserted", "--key", key, "--data", "{}"]);
+        till.says(&["sync", "--once"]);
+    };
+    sell("sale/early");
+    until_says(hub, SALES, "early:south").await;
+    grant("*/north").await;
+    until_says(&district, PROBLEMS, "No peer toward the hub sends scope/south").await;
+    sell("sale/late");
+    until_says(&district, PROBLEMS, "Scope scope/south has 1 change that no peer toward the hub takes").await;
+    assert_eq!(district.refusal("SELECT gundb.drop_stream('scope/south')").await, "55000");
+
+    grant("*/north, */south").await;
+    until_says(hub, SALES, "late:south").await;
+    until(&district, "SELECT gundb.sync_now('hub')").await;
+    grant("*/north").await;
+    until_says(&district, PROBLEMS, "No peer toward the hub sends scope/south").await;
+    district.run("SELECT gundb.drop_stream('scope/south')").await;
+    assert_eq!(district.value(SALES).await, "[n:north:1]");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn device_that_names_the_keys_of_another_scope_changes_nothing_there() {
     let firm = Firm::new(SCOPES).await;
     let directory = tempfile::TempDir::new().unwrap();
