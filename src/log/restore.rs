@@ -13,8 +13,8 @@ pub fn is_open() -> bool {
     shared::database_if_any().is_some_and(|database| database.is_restoring())
 }
 
-/// Raises an error while a dump is being loaded. A peer's session would begin a run before the site's identity is there,
-/// and store events that the dump has too.
+/// Raises an error while a dump is being loaded. A peer's session would begin a run before the site's identity is
+/// there, and store events that the dump has too.
 pub fn refuse_peer() -> Result<()> {
     // No dump has the place, so a site with one has only got further tables.
     let is_new = catalog::has_place()? && catalog::recorded_place()?.is_none();

@@ -1,7 +1,7 @@
 //! The links that lead to the hub of a group.
 //!
-//! A district and the shop behind it each send the other a scope, also after the hub has withdrawn it. So only the links
-//! toward the hub say whether a scope is up to date, and whether its changes are safe.
+//! A district and the shop behind it each send the other a scope, also after the hub has withdrawn it. So only the
+//! links toward the hub say whether a scope is up to date, and whether its changes are safe.
 
 use crate::catalog::LinkFilters;
 use crate::error::Result;

@@ -48,7 +48,7 @@ pub fn group_of_table<L: RetainedLog>(log: &L, stream: &str) -> Result<Option<St
 pub(super) struct ScopeHolders<'a> {
     members: &'a Members,
     stream: &'a str,
-    /// Whether a link sends it to a site: one of this site, or one of which another member has told.
+    /// The sites with a known link, each true if this site or another member sends it the scope.
     sent: BTreeMap<SiteId, bool>,
 }
 
