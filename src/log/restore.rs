@@ -13,15 +13,17 @@ pub fn is_open() -> bool {
     shared::database_if_any().is_some_and(|database| database.is_restoring())
 }
 
+/// Returns whether the dump of a whole site is being loaded.
+pub fn is_loading_site() -> Result<bool> {
+    // No dump has the place, so a site with one has only got further tables.
+    let is_new = catalog::has_place()? && catalog::recorded_place()?.is_none();
+    Ok(is_open() || is_new && (catalog::is_being_restored()? || catalog::is_beside_pg_restore()?))
+}
+
 /// Raises an error while a dump is being loaded. A peer's session would begin a run before the site's identity is
 /// there, and store events that the dump has too.
 pub fn refuse_peer() -> Result<()> {
-    // No dump has the place, so a site with one has only got further tables.
-    let is_new = catalog::has_place()? && catalog::recorded_place()?.is_none();
-    if is_open() || is_new && (catalog::is_being_restored()? || catalog::is_beside_pg_restore()?) {
-        return Err(in_progress());
-    }
-    Ok(())
+    if is_loading_site()? { Err(in_progress()) } else { Ok(()) }
 }
 
 /// Raises an error if pg_restore has made streams, and may still bring the identity that they belong to.

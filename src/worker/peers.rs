@@ -5,6 +5,7 @@
 
 use crate::catalog::{self, Peer};
 use crate::error::Result;
+use crate::log::restore;
 use crate::pg::boundary;
 use crate::replication;
 use crate::replication::copy_detection;
@@ -33,6 +34,8 @@ use uuid::Uuid;
 
 /// Minimum interval between two writes of the peers' status.
 const NOTE_EVERY: Duration = Duration::from_secs(1);
+/// Interval between checks whether a restore has ended.
+const RESTORE_POLL: Duration = Duration::from_millis(500);
 /// Maximum steps before the worker checks for other work.
 const STEPS_MAX: usize = 64;
 
@@ -124,9 +127,8 @@ impl Peers {
             if !generation.1 || !catalog::has_peers()? {
                 return Ok(Vec::new());
             }
-            // No events are exchanged during a restore. Until it has ended the worker wakes for deferred work, and
-            // checks here as well.
-            is_whole = !catalog::is_being_restored()?;
+            // A restore may not have loaded the peers yet, so none could tell whether the original site still runs.
+            is_whole = !catalog::is_being_restored()? && !restore::is_loading_site()?;
             if !is_whole {
                 return Ok(Vec::new());
             }
@@ -306,7 +308,8 @@ impl Peers {
             None => Duration::ZERO,
         });
         let asking = self.asking.as_ref().and_then(|asking| asking.wakes_in(now));
-        self.connections.values().filter_map(|connection| connection.wakes_in(now)).chain(note).chain(asking).min()
+        let own = [note, asking, self.generation.is_none().then_some(RESTORE_POLL)];
+        self.connections.values().map(|connection| connection.wakes_in(now)).chain(own).flatten().min()
     }
 }
 

@@ -171,9 +171,18 @@ async fn site_keeps_its_identity_although_it_is_called_during_its_restore() {
     assert_eq!(caller.refusal(append).await, "55000");
     load("data");
     load("post-data");
-    // A job of a parallel restore may still be loading the extension's tables.
+    // A job of a parallel restore may still be loading the extension's tables. The worker must not decide meanwhile.
+    for _ in 0..2 {
+        let now = caller.value("SELECT now()").await;
+        let has_looked = format!(
+            "SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'gundb worker' AND datname = 'restored'
+                AND state = 'idle' AND query_start > '{now}'"
+        );
+        comes_to(&caller, &has_looked, "1").await;
+    }
     assert_eq!(caller.refusal(hello).await, "55000");
     job.run("RESET application_name").await;
+    comes_to(&caller, "SELECT count(*) FROM gundb.place", "1").await;
     comes_to(&caller, "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'pg_restore'", "0").await;
     assert_eq!(caller.refusal(hello).await, "22P03");
     assert_eq!(caller.value("SELECT gundb.site_id()").await, original.value("SELECT gundb.site_id()").await);
