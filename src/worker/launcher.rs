@@ -243,8 +243,9 @@ fn start(workers: &mut Workers, database: Oid) -> Result<Instant> {
                 "gundb: cannot start a worker, because no background worker slot is free",
             )
             .hint(
-                "Increase max_worker_processes and restart the server. Until then appends continue, but this database \
-                 exchanges no events with peers, and consumers poll every second.",
+                "Increase max_worker_processes and restart the server. Until then appends continue, but a database \
+                 without a worker exchanges no events with peers, and its consumers poll every second. Its \
+                 gundb.health reports that.",
             ),
         )?;
     }
