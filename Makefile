@@ -436,14 +436,14 @@ bench-console: setup binary ## The console's first page with 300 peers and 1,000
 compare-tables: extension-18 ## What two sites show after clashing writes: a tracked table beside logical replication in both directions
 	@benches/clashes.sh
 
-bench-growth: setup program ## How cost grows with events, streams, sites, tables, the age of rows and breaks of the line (hours; GROWTH_QUICK=1 less; ROWS=… for some of tests/load.sh)
+bench-growth: setup program binary ## How cost grows with events, streams, sites, tables, the age of rows and breaks of the line (hours; GROWTH_QUICK=1 less; ROWS=… for some of tests/load.sh)
 	@tests/setup.sh bench
 	@tests/extension.sh install target/pg/15/bin/pg_config release
 	@$(if $(ROWS),,benches/growth.sh)
 	@tests/load.sh --full $(or $(ROWS),lines gather rows tables chores catchup appends memory)
 
 .PHONY: bench-fleet
-bench-fleet: setup ## What a hub's large clock costs: a delivery, a reconnection, and 300 devices (ten minutes)
+bench-fleet: setup ## What a hub's large clock costs: a delivery, a reconnection, and 300 devices (40 minutes)
 	@tests/extension.sh install target/pg/15/bin/pg_config release
 	@$(PROGRAM)
 	@benches/fleet.sh

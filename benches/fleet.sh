@@ -134,6 +134,7 @@ curve() {
 
 many_devices() {
     start_hub 300x60 max_connections="$((count + 20))" track_commit_timestamp=on
+    echo "$count devices join, and each learns of all others; 300 take half an hour" >&2
     start_devices "$count"
     # In the first round, each device begins a lane and sends its first epoch.
     devices_write 1 10000

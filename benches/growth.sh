@@ -11,7 +11,7 @@ cd "$(dirname "$0")/.."
 # shellcheck source=tests/cluster.sh
 source tests/cluster.sh
 
-readonly out=$PWD/target/growth edge=$PWD/target/debug/gundb
+readonly out=$PWD/target/growth edge=${GUNDB_BINARY-target/binary/gundb}
 mkdir -p "$out"
 
 events='10000 100000 1000000 10000000' streams='1 10 100 1000' lanes='1 4 16 64 256' clocks='1 10 100 1000 10000' sites='2 3 4 6 8 12'
@@ -130,8 +130,6 @@ devices() {
 
 grow_clocks() {
     local count there=0 some
-    # What devices do is not measured.
-    make --no-print-directory --silent program
     start clocks
     sql -c 'CREATE EXTENSION gundb' -c "SELECT gundb.create_stream('moves')" >/dev/null
     for count in $clocks; do
