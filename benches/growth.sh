@@ -117,6 +117,7 @@ devices() {
     store=$(mktemp -d -p /dev/shm)
     for ((number = 0; number < $1; number++)); do
         rm -rf "${store:?}"/*
+        mkdir "$store/out"
         "$edge" --store "$store/s" --durability lazy init --name device >/dev/null
         "$edge" --store "$store/s" --durability lazy stream create moves >/dev/null
         "$edge" --store "$store/s" --durability lazy append moves Happened >/dev/null
