@@ -5,6 +5,7 @@
 
 use crate::catalog::{self, Definition, SchemaNote, SchemaProgress};
 use crate::error::{Error, Result, state};
+use crate::forget::members;
 use crate::log::{heads, run, stamp};
 use crate::pg::boundary;
 use crate::pg::call::ret;
@@ -134,7 +135,7 @@ sql_function! {
         catalog::refuse_if_viewed(name)?;
         let switched = scopes::gain::old_stream::before_drop(name)?;
         crate::retention::refuse_if_relied_on(name)?;
-        scopes::leave::before(name, table)?;
+        scopes::leave::before(name, table, members::acknowledged_by)?;
         as_table_owner(table, || {
             catalog::lock_table(table)?;
             // Prevents dots of the dropped stream from being issued again, if a stream of the same name is declared
@@ -157,7 +158,7 @@ sql_function! {
         catalog::refuse_if_viewed(name)?;
         catalog::refuse_if_tracked(name)?;
         crate::retention::refuse_if_relied_on(name)?;
-        scopes::leave::before(name, table)?;
+        scopes::leave::before(name, table, members::acknowledged_by)?;
         as_table_owner(table, || {
             catalog::lock_table(table)?;
             shared::database()?.raise_lane_floor();

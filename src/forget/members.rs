@@ -12,12 +12,12 @@ use crate::replication::durability;
 use crate::replication::keyring::{self, Keys};
 use crate::replication::peer::Options;
 use crate::{catalog, settings, sql_function, tracking};
-use gundb_core::SiteId;
 use gundb_core::forget::{DAY_MS, ForgetError, Log, Request, UpkeepInput};
 use gundb_core::health::{Check, Code, Finding, Problem, Tool};
 use gundb_core::members::{self, KnownSites, Members, Readers, Stability, Statement, restored_ms, state_and_reason};
 use gundb_core::sync::filter::Filter;
 use gundb_core::upcast::Upcasts;
+use gundb_core::{Clock, SiteId};
 use gundb_transport::url::PeerUrl;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -48,6 +48,11 @@ pub fn read(log: &Database) -> Result<Members> {
     let retired = members::retired(log, catalog::is_definer)?;
     let roll = if catalog::keeps_keys()? { keyring::read(gundb_trust::roll)? } else { KnownSites::default() };
     Members::read(log, KnownSites { retired, peers: catalog::peer_software()?, ..roll })
+}
+
+/// Returns the events that a site held at its last acknowledgement.
+pub fn acknowledged_by(site: SiteId) -> Result<Clock> {
+    Ok(read(&Database::for_reading()?)?.acknowledged_by(site))
 }
 
 /// Returns the requests as they stand now, with all that may still have their content.

@@ -19,9 +19,10 @@ pub struct Upstream {
     /// The events that the peers at those links are known to have.
     pub taken: Clock,
     /// True if there are other links.
-    pub is_relay: bool,
-    hub: Option<SiteId>,
-    own: BTreeSet<SiteId>,
+    is_relay: bool,
+    /// None at the hub itself.
+    pub hub: Option<SiteId>,
+    pub own: BTreeSet<SiteId>,
 }
 
 impl Upstream {
@@ -32,11 +33,11 @@ impl Upstream {
         let best = links.iter().map(rank).max().filter(|_| hub.is_none_or(|hub| !own.contains(&hub)));
         let is_relay = links.extract_if(.., |link| Some(rank(link)) < best).count() > 0;
         let taken = reach::taken(|site| !is_relay || links.iter().any(|link| link.site == site))?;
-        Ok(Upstream { links, taken, is_relay, hub, own })
+        Ok(Upstream { links, taken, is_relay, hub: hub.filter(|hub| !own.contains(hub)), own })
     }
 
     /// Returns true if a site's events may have no other way to the hub than through this one.
-    pub fn answers_for(&self, author: SiteId) -> bool {
+    fn answers_for(&self, author: SiteId) -> bool {
         self.own.contains(&author) || self.is_relay && Some(author) != self.hub
     }
 

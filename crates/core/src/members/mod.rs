@@ -129,6 +129,11 @@ impl Members {
         self.last_acknowledgement(site).zip(self.sites.get(&site)?.get(1))
     }
 
+    /// Returns the events that a site held at its last acknowledgement.
+    pub fn acknowledged_by(&self, site: SiteId) -> Clock {
+        self.last_acknowledgement(site).map(|last| last.context.clone()).unwrap_or_default()
+    }
+
     /// Returns the time of this site's last acknowledgement, or 0.
     pub fn acknowledged_ms(&self) -> u64 {
         self.sites.get(&self.own).and_then(|last| last.first()).map_or(0, |last| last.event.hlc.millis())

@@ -4,7 +4,7 @@ use super::Store;
 use super::browser::button;
 use super::console::log_in_at;
 use super::world::has;
-use crate::retention::SETTINGS;
+use crate::retention::{SETTINGS, dial};
 use crate::scripted::until;
 use crate::trust::{dump, until_says};
 use gundb_clusters::sites::url;
@@ -195,6 +195,33 @@ async fn district_keeps_a_withdrawn_scope_while_the_hub_lacks_changes_of_its_sho
     until_says(&district, PROBLEMS, "No peer toward the hub sends scope/south").await;
     district.run("SELECT gundb.drop_stream('scope/south')").await;
     assert_eq!(district.value(SALES).await, "[n:north:1]");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn two_shops_without_a_link_to_the_hub_do_not_rely_on_each_other() {
+    let firm = Firm::new(SCOPES).await;
+    let (hub, district) = (&firm.hub, firm.shop("district", "north").await);
+    let (one, two) = (firm.shop("one", "north").await, firm.shop("two", "north").await);
+    let drop = "SELECT gundb.drop_stream('scope/north')";
+    two.run("SELECT gundb.drop_peer('hub'), gundb.grant_peer('postgres', accept => 'any')").await;
+    one.run("SELECT gundb.drop_peer('hub')").await;
+    one.run(&dial(&firm.server, "two")).await;
+    one.run("UPDATE sale SET total = 5").await;
+    until(&one, "SELECT gundb.sync_now('two')").await;
+    one.run(drop).await;
+    assert_eq!(two.refusal(drop).await, "55000");
+
+    let north = "'{*, !*/*, */north}'";
+    hub.run(&format!("SELECT gundb.grant_peer('gundb_district', {north}, {north}, 'any')")).await;
+    district.run("SELECT gundb.grant_peer('postgres', accept => 'any')").await;
+    two.run(&dial(&firm.server, "district")).await;
+    until_says(hub, SALES, "[n:north:5 ").await;
+    assert_eq!(two.refusal(drop).await, "55000");
+    hub.run("SELECT gundb.acknowledge()").await;
+    until(&district, "SELECT gundb.sync_now('hub')").await;
+    until(&two, "SELECT gundb.sync_now('district')").await;
+    two.run(drop).await;
+    assert_eq!(two.value(SALES).await, "[]");
 }
 
 #[tokio::test(flavor = "multi_thread")]
