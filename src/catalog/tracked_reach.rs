@@ -68,18 +68,36 @@ pub fn peers_without_scopes() -> Result<Vec<SiteId>> {
     read_unlogged(|| ask(|spi| Ok(spi.run(statement, &[], Mode::Read, 0)?.iter().filter_map(site).collect())))
 }
 
-/// Returns the number of changes and reverts that follow these dots in their lanes, and do not cancel each other.
-pub fn count_changes_after(history: Oid, dots: &[Dot]) -> Result<i64> {
+#[derive(Default)]
+pub struct ChangeCounts {
+    /// Changes that are not reverted, and reverts of earlier events.
+    pub in_force: u64,
+    /// Changes whose reverts are among the same events.
+    pub reverted: u64,
+}
+
+/// Counts the changes and reverts that follow these dots in their lanes.
+pub fn count_changes_after(history: Oid, dots: &[Dot]) -> Result<ChangeCounts> {
     let statement = format!(
         "WITH later AS (
-             SELECT e.id::text, CASE e.type WHEN $4 THEN e.meta->'reverts'->>0 END AS target
-               FROM unnest($1::uuid[], $2, $3) d (site, lane, seq) JOIN ONLY {} e USING (site, lane)
+             SELECT e.id::text, e.key, CASE e.type WHEN $4 THEN e.meta->'reverts'->>0 END AS target
+               FROM unnest($1::uuid[], $2, $3) d (site, lane, seq) JOIN ONLY {history} e USING (site, lane)
               WHERE e.seq > d.seq AND e.type IN ('Inserted', 'Updated', 'Deleted', $4)
                 -- Other sites settle the same clashes.
-                AND NOT e.meta ?| ARRAY[$5, $6])
-         SELECT count(*) FROM (SELECT FROM later GROUP BY coalesce(target, id)
-                               HAVING bool_and(target IS NULL) OR bool_and(target IS NOT NULL)) alone",
-        table_label(history)?
+                AND NOT e.meta ?| ARRAY[$5, $6]),
+         paired AS (
+             SELECT coalesce(target, id) AS id, min(key) AS key,
+                    bool_or(target IS NULL) AS has_change, bool_or(target IS NOT NULL) AS has_revert
+               FROM later GROUP BY 1)
+         SELECT count(*) FILTER (WHERE NOT has_change OR NOT has_revert AND NOT EXISTS (
+                    -- Another site's revert may have gone further than the change.
+                    SELECT FROM ONLY {history} r
+                     WHERE r.key = p.key AND r.type = $4 AND r.type <> 'Updated' AND r.meta->'reverts'->>0 = p.id
+                       AND NOT EXISTS (SELECT FROM ONLY {history} b WHERE b.key = r.key AND b.type <> 'Updated'
+                                          AND b.meta->'reverts'->>0 = r.id::text))),
+                count(*) FILTER (WHERE has_change AND has_revert)
+           FROM paired p",
+        history = table_label(history)?
     );
     let args = [
         super::text_array_arg(Some(&Vec::from_iter(dots.iter().map(|dot| dot.site.0.to_string())))),
@@ -89,5 +107,7 @@ pub fn count_changes_after(history: Oid, dots: &[Dot]) -> Result<i64> {
         arg::text(gundb_core::tracked::CLASH),
         arg::text(gundb_core::tracked::CLOSES),
     ];
-    spi::connect(|spi| Ok(spi.run(&statement, &args, Mode::Read, 1)?.first().and_then(|row| row.int8(1)).unwrap_or(0)))
+    let counts =
+        |row: Row| Some(ChangeCounts { in_force: row.int8(1)?.unsigned_abs(), reverted: row.int8(2)?.unsigned_abs() });
+    spi::connect(|spi| Ok(spi.run(&statement, &args, Mode::Read, 1)?.first().and_then(counts).unwrap_or_default()))
 }

@@ -54,8 +54,8 @@ pub fn problem(tracked: &Tracked, held: &Clock) -> Result<Option<Problem>> {
         return Ok(None);
     }
     let label = catalog::quoted_table(tracked.table)?;
-    let count =
-        count_unsent(tracked.stream_table()?, &held.restrict(|site, _| own.contains(&site)), &taken(|_| true)?)?;
+    let written = held.restrict(|site, _| own.contains(&site));
+    let count = unsent(tracked.stream_table()?, &written, &taken(|_| true)?)?.in_force;
     let message = format!("Table {label} has {} that no peer takes.", quantity(count, "change"));
     Ok((count > 0).then(|| Problem::warning(Code::ChangesUnsent, message).figure("changes", count).advise(REMEDY)))
 }
@@ -66,10 +66,9 @@ pub fn taken(counts: impl Fn(Option<SiteId>) -> bool) -> Result<Clock> {
     Ok(peers.fold(Clock::new(), |taken, peer| taken.join(&peer.holds)))
 }
 
-/// Returns the number of changes in some lanes of a history that are not taken, and not reverted.
-pub fn count_unsent(history: Oid, lanes: &Clock, taken: &Clock) -> Result<u64> {
+/// Counts the changes in some lanes of a history that are not taken.
+pub fn unsent(history: Oid, lanes: &Clock, taken: &Clock) -> Result<catalog::ChangeCounts> {
     let after =
         Vec::from_iter(lanes.iter().map(|head| Dot { seq: taken.get(head.site, head.stream, head.lane), ..head }));
-    let count = spi::as_table_owner(history, || catalog::count_changes_after(history, &after))?;
-    Ok(count.unsigned_abs())
+    spi::as_table_owner(history, || catalog::count_changes_after(history, &after))
 }

@@ -7,7 +7,7 @@ use crate::pg::datum;
 use crate::pg::scan::Visibility;
 use crate::sql_function;
 use crate::tracking::schema::drift::list;
-use crate::tracking::scopes::streams::is_hub;
+use crate::tracking::scopes::streams::{hub_of, is_hub};
 use crate::tracking::scopes::upstream::Upstream;
 use crate::tracking::table::{self, Tracked};
 use crate::view::build::clock_of;
@@ -53,7 +53,7 @@ pub fn problems(tracked: &Tracked) -> Result<Vec<Problem>> {
     if is_hub(tracked)? {
         return Ok(Vec::new());
     }
-    let upstream = Upstream::of(tracked)?;
+    let upstream = Upstream::toward(hub_of(tracked)?)?;
     let (links, peer) = (&upstream.links, upstream.noun());
     let (mut found, mut stale) = (Vec::new(), Vec::new());
     for part in if links.is_empty() { Vec::new() } else { tracked.parts()? } {

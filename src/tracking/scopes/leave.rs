@@ -1,76 +1,99 @@
 //! A site gives a scope up: its rows go without events, along with its stream.
+//!
+//! Must hold: no two sites rely on each other for a change. Its author may rely on a peer, and any other site only on
+//! the hub.
 
 use crate::catalog;
 use crate::error::{Error, Result, state};
 use crate::pg::scan::Visibility;
 use crate::pg::spi::with_latest_snapshot;
-use crate::pg::{advisory, partition};
+use crate::pg::{advisory, boundary, partition};
 use crate::tracking::capture::write_all;
+use crate::tracking::scopes::streams::{hub_of, hub_of_untracked};
 use crate::tracking::scopes::upstream::Upstream;
 use crate::tracking::unfinished::refuse_unfinished;
 use crate::tracking::{merge, part, reach};
 use crate::view::build::clock_of;
 use crate::view::online_build::with_stream;
 use gundb_core::{Clock, SiteId, StreamId, quantity};
+use pgrx::PgLogLevel;
 use pgrx::pg_sys::{self, Oid};
 
 /// Runs before a stream is dropped or detached. `acknowledged_by` returns the events that a site has acknowledged.
 pub fn before(name: &str, history: Oid, acknowledged_by: fn(SiteId) -> Result<Clock>) -> Result<()> {
+    let Some(table_stream) = catalog::scoped_in(name)?.into_iter().next() else { return Ok(()) };
     let parts = part::all_in(name)?;
     for part in &parts {
         refuse_unfinished(part.table)?;
         partition::lock_leaves(part.table, pg_sys::ExclusiveLock)?;
         advisory::lock_rows(part.table, pg_sys::ExclusiveLock)?;
     }
-    let Some(first) = parts.first() else { return Ok(()) };
     write_all()?;
     let held = with_stream(history, |_, stream| clock_of(stream, Visibility::Latest))?;
-    with_latest_snapshot(|| Leaving { name, history, held }.refuse_loss(&Upstream::of(first)?, acknowledged_by))?;
+    with_latest_snapshot(|| {
+        let upstream = Upstream::toward(parts.first().map_or_else(|| hub_of_untracked(&table_stream), hub_of)?)?;
+        let (scope, own) = (Scope { name, history }, held.restrict(|site, _| upstream.own.contains(&site)));
+        let Some(hub) = upstream.hub else {
+            if !parts.is_empty() {
+                scope.refuse_loss(&own, &upstream.taken, "No peer is known to have them.")?;
+            }
+            return scope.warn_at_hub(&held);
+        };
+        let at_hub = reach::taken(|site| site == Some(hub))?.join(&acknowledged_by(hub)?);
+        let detail = format!(
+            "Those of this site must have reached a peer toward the hub, and all others the hub itself, site {}. The \
+             hub tells that by its link or by gundb.acknowledge(), and takes them from a relay only with accept => \
+             'any'. If it is lost, let another site begin tables.",
+            catalog::name_of_site(&hub)?
+        );
+        scope.refuse_loss(&held.restrict(|site, _| site != hub), &own.meet(&upstream.taken).join(&at_hub), &detail)
+    })?;
     parts.iter().try_for_each(merge::remove_all)?;
     catalog::delete_late_rows_in(StreamId::of_name(name))?;
     catalog::delete_contested_in(StreamId::of_name(name))
 }
 
-struct Leaving<'a> {
+struct Scope<'a> {
     name: &'a str,
     history: Oid,
-    held: Clock,
 }
 
-impl Leaving<'_> {
-    /// An author may rely on its peer. Any other site relies only on the hub, so no two sites rely on each other.
-    fn refuse_loss(&self, upstream: &Upstream, acknowledged_by: fn(SiteId) -> Result<Clock>) -> Result<()> {
-        let refuse = |cause: String, hint: &str| {
-            let message = format!("cannot drop \"{}\", because {cause}", self.name);
-            Err(Error::new(state::WRONG_STATE, message).hint(hint).into())
+impl Scope<'_> {
+    /// Raises an error if some lanes have changes or orders to forget that are not safe.
+    fn refuse_loss(&self, lanes: &Clock, safe: &Clock, detail: &str) -> Result<()> {
+        let refuse = |unsent: String, hint: &str| {
+            let message = format!("cannot drop \"{}\", because {unsent} may be lost", self.name);
+            Err(Error::new(state::WRONG_STATE, message).detail(detail).hint(hint).into())
         };
-        let at_hub = match upstream.hub {
-            Some(hub) => reach::taken(|site| site == Some(hub))?.join(&acknowledged_by(hub)?),
-            None => Clock::new(),
-        };
-        let is_own = |author| upstream.own.contains(&author);
-        if let Some(unsent) = self.lacking(is_own, &upstream.taken.join(&at_hub))? {
-            let hint = "Let a peer take the scope once more, or take changes back by gundb.revert.";
-            return refuse(format!("no {} has {unsent} of this site", upstream.noun()), hint);
+        let changes = reach::unsent(self.history, lanes, safe)?;
+        if changes.in_force > 0 {
+            let hint = "Exchange the scope once more. Revert only those changes that no site is to keep.";
+            return refuse(quantity(changes.in_force, "change"), hint);
         }
-        let Some(hub) = upstream.hub else { return Ok(()) };
-        let Some(unsent) = self.lacking(|author| author != hub && !is_own(author), &at_hub)? else { return Ok(()) };
-        let hint = "Let the scope reach the hub once more, and call gundb.acknowledge() there. Or take changes back \
-                    by gundb.revert.";
-        let hub = catalog::name_of_site(&hub)?;
-        refuse(format!("site {hub}, the hub, is not known to have {unsent} of other sites"), hint)
+        // The orders would go with the stream, and other sites would keep the content.
+        let mut orders = catalog::order_records(None)?;
+        orders.retain(|order| lanes.covers(&order.dot) && !safe.covers(&order.dot));
+        if !orders.is_empty() && catalog::has_peered()? {
+            let orders = format!("{} to forget", quantity(orders.len() as u64, "order"));
+            return refuse(orders, "Exchange the scope once more.");
+        }
+        if changes.reverted == 0 {
+            return Ok(());
+        }
+        let message = format!("dropping {} that no other site is known to have", quantity(changes.reverted, "revert"));
+        warn(Error::new(state::WARNING, message).hint("If a reverted change has left this site, revert it at the hub."))
     }
 
-    /// Names the changes of some authors that are not taken, or else their orders to forget: other sites would keep the
-    /// content if an order went with the stream.
-    fn lacking(&self, is_author: impl Fn(SiteId) -> bool, taken: &Clock) -> Result<Option<String>> {
-        let changes = reach::count_unsent(self.history, &self.held.restrict(|site, _| is_author(site)), taken)?;
-        if changes > 0 {
-            return Ok(Some(quantity(changes, "change")));
+    fn warn_at_hub(&self, held: &Clock) -> Result<()> {
+        if held.iter().next().is_none() {
+            return Ok(());
         }
-        let (stream, mut orders) = (StreamId::of_name(self.name), catalog::order_records(None)?);
-        orders.retain(|order| order.dot.stream == stream && is_author(order.dot.site) && !taken.covers(&order.dot));
-        let is_lacking = !orders.is_empty() && catalog::has_peered()?;
-        Ok(is_lacking.then(|| format!("{} to forget", quantity(orders.len() as u64, "order"))))
+        let warning = Error::new(state::WARNING, format!("this may be the last copy of \"{}\"", self.name));
+        warn(warning.detail("This site is the hub, on which other sites rely when they drop a scope."))
     }
+}
+
+/// Warns at a site that has ever had a peer.
+fn warn(warning: Error) -> Result<()> {
+    if catalog::has_peered()? { boundary::report(PgLogLevel::WARNING, warning) } else { Ok(()) }
 }

@@ -5,7 +5,7 @@ use crate::error::{Error, Result, state};
 use crate::pg::relation::has_row_security;
 use crate::pg::spi::{self, as_owner, as_table_owner};
 use crate::state::{shared, stream, transaction};
-use crate::tracking::declarations::own_sites;
+use crate::tracking::declarations::{Declarations, own_sites};
 use crate::tracking::schema::rules::Rules;
 use crate::tracking::table::{Part, Tracked};
 use crate::tracking::{links, part};
@@ -59,6 +59,12 @@ pub fn may_write(part: &Tracked) -> Result<bool> {
 /// Returns the site that begins the tables of a table's schema, or else the one that has begun the table.
 pub fn hub_of(tracked: &Tracked) -> Result<Option<SiteId>> {
     Ok(Rules::read(&catalog::qualified_name(tracked.table)?.schema)?.beginner().or(tracked.declarations.origin))
+}
+
+/// Does the same for a table that is not tracked here, by its own stream.
+pub fn hub_of_untracked(stream: &str) -> Result<Option<SiteId>> {
+    let origin = Declarations::read(stream)?.declared_scoping().map(|scoping| SiteId(scoping.origin));
+    Ok(Rules::read(stream.split_once('.').map_or("public", |(schema, _)| schema))?.beginner().or(origin))
 }
 
 pub fn is_hub(tracked: &Tracked) -> Result<bool> {

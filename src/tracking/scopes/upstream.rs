@@ -6,8 +6,6 @@
 use crate::catalog::LinkFilters;
 use crate::error::Result;
 use crate::tracking::declarations::own_sites;
-use crate::tracking::scopes::streams::hub_of;
-use crate::tracking::table::Tracked;
 use crate::tracking::{links, reach};
 use gundb_core::{Clock, SiteId};
 use pgrx::pg_sys::Oid;
@@ -26,8 +24,8 @@ pub struct Upstream {
 }
 
 impl Upstream {
-    pub fn of(tracked: &Tracked) -> Result<Upstream> {
-        let (hub, own, mut links) = (hub_of(tracked)?, own_sites()?, links::all()?);
+    pub fn toward(hub: Option<SiteId>) -> Result<Upstream> {
+        let (own, mut links) = (own_sites()?, links::all()?);
         let is_direct = |link: &LinkFilters| hub.is_some() && link.site == hub;
         let rank = |link: &LinkFilters| if is_direct(link) { 2 } else { u8::from(link.accepts_any) };
         let best = links.iter().map(rank).max().filter(|_| hub.is_none_or(|hub| !own.contains(&hub)));
@@ -43,7 +41,7 @@ impl Upstream {
 
     /// Returns the number of such changes in a scope that are not taken, and not reverted. `held` is the scope's clock.
     pub fn count_unsent(&self, history: Oid, held: &Clock) -> Result<u64> {
-        reach::count_unsent(history, &held.restrict(|site, _| self.answers_for(site)), &self.taken)
+        Ok(reach::unsent(history, &held.restrict(|site, _| self.answers_for(site)), &self.taken)?.in_force)
     }
 
     /// Returns the word for one of these peers in a message.

@@ -4,9 +4,9 @@ use super::Store;
 use super::browser::button;
 use super::console::log_in_at;
 use super::world::has;
-use crate::retention::{SETTINGS, dial};
+use crate::retention::{SETTINGS, dial, site};
 use crate::scripted::until;
-use crate::trust::{dump, until_says};
+use crate::trust::{dump, link, until_says};
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres, Session};
 
@@ -222,6 +222,54 @@ async fn two_shops_without_a_link_to_the_hub_do_not_rely_on_each_other() {
     until(&two, "SELECT gundb.sync_now('district')").await;
     two.run(drop).await;
     assert_eq!(two.value(SALES).await, "[]");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn relay_without_the_tables_keeps_a_scope_until_the_hub_has_it() {
+    let firm = Firm::new(SCOPES).await;
+    let (hub, shop, relay) = (&firm.hub, firm.shop("north", "north").await, site(&firm.server, "relay").await);
+    let drop = "SELECT gundb.drop_stream('scope/north')";
+    link(&relay, hub, &firm.server).await;
+    cut(&relay).await;
+    shop.run("SELECT gundb.drop_peer('hub')").await;
+    shop.run(&dial(&firm.server, "relay")).await;
+    shop.run("UPDATE sale SET total = 5").await;
+    until(&shop, "SELECT gundb.sync_now('relay')").await;
+    shop.run(drop).await;
+    assert_eq!(relay.refusal(drop).await, "55000");
+    heal(&relay).await;
+    relay.run(drop).await;
+    assert_eq!(hub.value(SALES).await, "[n:north:5 secret:south:1]");
+    hub.run(drop).await;
+    assert_eq!(firm.server.log_count(r#"WARNING:  this may be the last copy of "scope/north""#), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn reverted_changes_do_not_keep_a_scope_and_untracked_ones_do() {
+    let firm = Firm::new(SCOPES).await;
+    let shop = firm.shop("district", "north,south").await;
+    let revert = async |scope: &str, test: &str| {
+        shop.run(&format!(r#"SELECT gundb.revert(e) FROM tracked."scope/{scope}" e WHERE {test}"#)).await;
+    };
+    // The hub takes the shop's revert, but never the change of the shop's till.
+    let directory = tempfile::TempDir::new().unwrap();
+    let (till, at) = (Store { at: directory.path().join("till").display().to_string() }, firm.at("district"));
+    let code = at.says(&["invite", "till", "--scope", "south", "--address", &at.at.replace("postgres@", "")]);
+    till.says(&["join", code.trim()]);
+    till.says(&["append", "scope/south", "Inserted", "--key", "sale/till", "--data", "{}"]);
+    till.says(&["sync", "--once"]);
+    assert_eq!(shop.refusal("SELECT gundb.drop_stream('scope/south')").await, "55000");
+    revert("south", "key = 'sale/till'").await;
+    until(&shop, "SELECT gundb.sync_now('hub')").await;
+    shop.run("SELECT gundb.drop_stream('scope/south')").await;
+
+    cut(&shop).await;
+    shop.run("UPDATE sale SET total = 5").await;
+    shop.run("SELECT gundb.untrack_table('line'), gundb.untrack_table('sale')").await;
+    assert_eq!(shop.refusal("SELECT gundb.drop_stream('scope/north')").await, "55000");
+    revert("north", "type = 'Updated'").await;
+    shop.run("SELECT gundb.drop_stream('scope/north')").await;
+    assert_eq!(firm.server.log_count("WARNING:  dropping 1 revert that no other site is known to have"), 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
