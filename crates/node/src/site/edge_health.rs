@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use gundb_core::forget::DAY_MS;
+use gundb_core::forget::{DAY_MS, Log};
 use gundb_core::health::{Check, Code, ConsumerFacts, Facts, Finding, Problem, Tool};
 use gundb_core::limits::CLOCK_LEAD_MAX_MS;
 use gundb_core::members::{Stability, with_moved_values};
@@ -231,6 +231,9 @@ fn with_old_streams(edge: &Edge, usual: Finding) -> Result<Finding> {
 
 fn forgotten(edge: &Edge, now_ms: u64) -> Result<Finding> {
     let (log, definitions) = (edge.log()?, edge.shown().definitions);
+    if log.records()?.is_empty() {
+        return Ok(Finding::of(Check::Forgotten, None, "No order to forget is open."));
+    }
     let members = log.members()?;
     let requests = log.requests(&members)?;
     let upcasts = |id| {

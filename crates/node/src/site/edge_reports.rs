@@ -61,7 +61,9 @@ impl Edge {
         };
         let mut kept = self.alerts.lock().unwrap_or_else(PoisonError::into_inner);
         kept.take_if(|kept| kept.is_due(begun_ms));
-        let costly = || edge_health::checks().filter(|check| *check != Check::SelfCheck).map(run).collect();
+        // `history` only informs, and reads the whole clock of each member.
+        let is_kept = |check: &Check| !matches!(check, Check::SelfCheck | Check::History);
+        let costly = || edge_health::checks().filter(is_kept).map(run).collect();
         let kept = kept.get_or_insert_with(|| KeptAlerts::new(costly(), begun_ms, now_ms()));
         kept.at(now_ms()).chain(Alert::of([run(Check::SelfCheck)], begun_ms)).collect()
     }
