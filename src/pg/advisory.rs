@@ -37,6 +37,7 @@ enum DatabaseLock {
     Import,
     PackEpochs,
     Prepared,
+    Place,
 }
 
 impl DatabaseLock {
@@ -113,6 +114,16 @@ pub fn lock_imported() -> Result<()> {
 /// Waits for every other transaction that packs epochs.
 pub fn lock_epoch_blocks() -> Result<()> {
     lock(DatabaseLock::PackEpochs.tag())
+}
+
+/// Waits for every other transaction that decides whether this database is the site.
+pub fn lock_place() -> Result<()> {
+    lock(DatabaseLock::Place.tag())
+}
+
+/// Takes the lock of [`lock_place`] if it is free.
+pub fn try_lock_place() -> bool {
+    try_lock(DatabaseLock::Place.tag())
 }
 
 /// Waits for every other transaction that creates a table of this name. (Two names with the same hash wait for each

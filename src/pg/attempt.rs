@@ -4,7 +4,7 @@
 //! ([`ErrorClass`]). A cancel, a shutdown, a lack of memory, a serialization failure or a defect ends the transaction,
 //! as everywhere.
 
-use crate::error::{ErrorClass, Result};
+use crate::error::{ErrorClass, Result, state};
 use crate::pg::guc::GucGuard;
 use crate::pg::subtransaction;
 
@@ -18,6 +18,11 @@ pub struct AttemptError {
 impl AttemptError {
     pub fn new(sqlstate: &[u8; 5], reason: String) -> AttemptError {
         AttemptError { reason, sqlstate: String::from_utf8_lossy(sqlstate).into_owned() }
+    }
+
+    /// Returns true if a lock of another transaction has caused the failure.
+    pub fn is_of_lock(&self) -> bool {
+        [state::LOCK_NOT_AVAILABLE, state::DEADLOCK].iter().any(|one| self.sqlstate.as_bytes() == *one)
     }
 }
 

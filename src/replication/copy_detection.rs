@@ -1,7 +1,8 @@
 //! Decides whether this database may exchange events, or is a copy of a site that still runs elsewhere.
 //!
 //! Must hold: after a restart in place no peer is asked. A database in a new place neither sends nor accepts events
-//! before the worker has asked its peers ([`gundb_core::copy_detection`]). Only an administrator can end a hold.
+//! before the worker has asked its peers ([`gundb_core::copy_detection`]). Only an administrator can end a hold. The
+//! new place is recorded only when the sequences have skipped ahead, and the identity does not change while they do.
 //!
 //! Unsafe: reads the database's oid.
 
@@ -10,32 +11,54 @@ use crate::error::{Error, Result, state};
 use crate::log::run;
 use crate::pg::attempt::LockTimeout;
 use crate::pg::call::ret;
-use crate::pg::datum;
+use crate::pg::{advisory, datum};
 use crate::replication::session;
 use crate::sql_function;
 use crate::state::place::{Standing, has_past, here, standing};
 use crate::state::{shared, transaction};
+use crate::tracking::used_keys::skip_keys;
 use gundb_core::copy_detection::{Location, decode_question, encode_answer, encode_question};
-use pgrx::pg_sys;
+use pgrx::pg_sys::{self, Oid};
 
 /// Returns false if the database continued without any peer confirming that no other copy was running.
 fn is_verified() -> Result<bool> {
     Ok(!catalog::has_place()? || catalog::recorded_place()?.is_none_or(|recorded| recorded.is_verified))
 }
 
-/// Records the current place as the site's own, which permits the exchange of events.
-pub fn settle(decision: PlaceDecision<'_>) -> Result<()> {
-    if standing()? != Standing::Settled {
-        crate::tracking::used_keys::skip_keys(&mut Vec::new(), LockTimeout::Short)?;
+/// Records the current place as the site's own on an administrator's word, which permits the exchange of events.
+pub fn take_over() -> Result<()> {
+    advisory::lock_place()?;
+    if settle(PlaceDecision::TakenOver, &mut Vec::new(), LockTimeout::Session)? {
+        return Ok(());
     }
-    if catalog::has_place()? { catalog::record_place(&here(), decision) } else { Ok(()) }
+    Err(Error::new(state::LOCK_NOT_AVAILABLE, "another transaction has locked a tracked table or its sequence")
+        .detail("The sequences must first skip the keys that the site may have given out after this copy was made.")
+        .hint("Try again when that transaction has ended.")
+        .into())
+}
+
+/// Like [`take_over`], when no peer knows of another copy. Returns false if a lock is in the way. `skipped` are the
+/// relations whose keys earlier attempts have skipped.
+pub fn try_settle(is_verified: bool, skipped: &mut Vec<Oid>) -> Result<bool> {
+    Ok(advisory::try_lock_place() && settle(PlaceDecision::Free { is_verified }, skipped, LockTimeout::Short)?)
+}
+
+fn settle(decision: PlaceDecision<'_>, skipped: &mut Vec<Oid>, patience: LockTimeout) -> Result<bool> {
+    let has_fresh_keys = standing()? == Standing::Settled || skip_keys(skipped, patience)?;
+    if has_fresh_keys && catalog::has_place()? {
+        catalog::record_place(&here(), decision)?;
+    }
+    Ok(has_fresh_keys)
 }
 
 /// Records the place of a new site, so that a restart does not make it look restored.
 pub fn settle_new() -> Result<()> {
     let is_new =
         shared::database()?.running().run != 0 && catalog::has_place()? && catalog::recorded_place()?.is_none();
-    if is_new && !has_past()? { settle(PlaceDecision::Free { is_verified: true }) } else { Ok(()) }
+    if is_new && !has_past()? {
+        catalog::record_place(&here(), PlaceDecision::Free { is_verified: true })?;
+    }
+    Ok(())
 }
 
 /// Returns the name of the database that this one was copied from as a template, if it is on this server. Peers may
@@ -110,7 +133,7 @@ pub fn refuse_unsettled() -> Result<()> {
 sql_function! {
     /// `take_over()`
     fn gundb_take_over(call) {
-        settle(PlaceDecision::TakenOver)?;
+        take_over()?;
         transaction::with(|t| t.peers_changed = true);
         Ok(call.void())
     }

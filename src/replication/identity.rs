@@ -54,7 +54,7 @@ fn become_another(name: &str) -> Result<SiteId> {
     catalog::record_run(&record, None)?;
     // Definitions made by this database under its old identity remain valid.
     catalog::add_definers(&[SiteId(Uuid::from_bytes(before.site))])?;
-    copy_detection::settle(catalog::PlaceDecision::TakenOver)?;
+    copy_detection::take_over()?;
     catalog::delete_inbound_contacts()?;
     change_log::note(&[Change::EndOfRun])?;
     transaction::with(|t| t.ends_run = true);

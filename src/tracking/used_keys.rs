@@ -8,7 +8,7 @@
 use crate::catalog;
 use crate::error::{Error, Result, state};
 use crate::log::run;
-use crate::pg::attempt::{LockTimeout, attempt};
+use crate::pg::attempt::{AttemptError, LockTimeout, attempt};
 use crate::pg::{advisory, spi};
 use crate::state::place::{Standing, standing};
 use crate::state::shared;
@@ -24,26 +24,28 @@ thread_local! {
     static UNSHARED: RefCell<HashSet<(Oid, u64)>> = RefCell::default();
 }
 
-/// Makes the shared sequences skip ahead. Leaves out the tables that are `done`, and adds to them; one that stays
-/// locked for longer than `patience` is not done.
-pub fn skip_keys(done: &mut Vec<Oid>, patience: LockTimeout) -> Result<()> {
-    let mut tables = catalog::tracked_tables()?;
-    for (table, _) in &tables {
+/// Makes the shared sequences skip ahead. Leaves out the tables that are `done`, and adds to them. Returns false if
+/// one has stayed locked for longer than `patience`.
+pub fn skip_keys(done: &mut Vec<Oid>, patience: LockTimeout) -> Result<bool> {
+    let (mut tables, mut failures) = (catalog::tracked_tables()?, Vec::new());
+    tables.retain(|(table, _)| !done.contains(table));
+    for (table, _) in tables {
         let skip = || {
-            catalog::lock(*table, pg_sys::AccessShareLock)?;
-            table::find(*table)?.map_or(Ok(()), |tracked| keys::skip_ahead(&tracked))
+            catalog::lock(table, pg_sys::AccessShareLock)?;
+            table::find(table)?.map_or(Ok(()), |tracked| keys::skip_ahead(&tracked))
         };
-        if !done.contains(table) && attempt(patience, skip)?.is_ok() {
-            done.push(*table);
+        match attempt(patience, skip)? {
+            Ok(()) => done.push(table),
+            Err(why) => failures.push(why),
         }
     }
-    tables.retain(|(table, _)| !done.contains(table));
-    if attempt(patience, || ranges::skip_ahead(done))?.is_ok() && tables.is_empty() {
+    failures.extend(attempt(patience, || ranges::skip_ahead(done))?.err());
+    if failures.is_empty() {
         let database = shared::database()?;
         // SAFETY: reads the clock.
         database.set_keys_fresh(database.running().run, unsafe { pg_sys::GetCurrentTimestamp() });
     }
-    Ok(())
+    Ok(!failures.iter().any(AttemptError::is_of_lock))
 }
 
 /// Raises an error if the key of a row that is being inserted may have been given out before.

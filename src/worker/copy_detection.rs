@@ -1,9 +1,15 @@
 //! Asks peers whether another copy of this site is still running, before any events are exchanged.
 
 use crate::catalog::Peer;
-use crate::replication;
+use crate::error::Result;
+use crate::replication::{self, copy_detection};
+use crate::worker::transaction::transaction;
 use gundb_core::copy_detection::{ASK_EVERY, Answer, Change, Decision, PATIENCE, decide, decode_answer};
+use pgrx::pg_sys::Oid;
 use std::time::{Duration, Instant};
+
+/// Pause after a lock has kept the site from settling.
+const RETRY_AFTER: Duration = Duration::from_secs(1);
 
 /// The inquiry to all peers.
 pub struct Asking {
@@ -13,18 +19,23 @@ pub struct Asking {
     unasked: usize,
     /// True if all peers are paused. Whoever resumes one expects that it is asked.
     is_idle: bool,
+    /// Time of the next attempt to settle, if one has failed, and the relations whose keys have been skipped.
+    retry_at: Option<Instant>,
+    skipped: Vec<Oid>,
 }
 
 impl Asking {
     pub fn new(change: Change, peers: &[Peer], now: Instant) -> Asking {
         let active = peers.iter().filter(|peer| !peer.is_paused);
         let unasked = active.clone().filter(|peer| !replication::is_dialled(&peer.url)).count();
-        Asking { change, since: now, unasked, is_idle: !peers.is_empty() && active.count() == 0 }
+        let is_idle = !peers.is_empty() && active.count() == 0;
+        Asking { change, since: now, unasked, is_idle, retry_at: None, skipped: Vec::new() }
     }
 
-    /// Returns this inquiry with the start time of the previous one.
+    /// Returns this inquiry as the continuation of the previous one.
     pub fn renewed(self, before: Option<Asking>) -> Asking {
-        Asking { since: before.map_or(self.since, |before| before.since), ..self }
+        let Some(Asking { since, skipped, .. }) = before else { return self };
+        Asking { since, skipped, ..self }
     }
 
     pub fn decide(&self, answers: impl Iterator<Item = Answer>, now: Instant) -> Decision {
@@ -41,9 +52,24 @@ impl Asking {
         }
     }
 
-    /// Returns the time until peers that do not answer are ignored.
+    /// Records the new place. Returns false if that has to wait.
+    pub fn settle(&mut self, is_verified: bool, now: Instant) -> Result<bool> {
+        if self.retry_at.is_some_and(|at| now < at) {
+            return Ok(false);
+        }
+        if transaction(|| copy_detection::try_settle(is_verified, &mut self.skipped))? {
+            return Ok(true);
+        }
+        if self.retry_at.replace(Instant::now() + RETRY_AFTER).is_none() {
+            super::log("gundb: exchanging no events yet, because a lock keeps sequences from skipping ahead".into())?;
+        }
+        Ok(false)
+    }
+
+    /// Returns the time until peers that do not answer are ignored, or until the next attempt to settle.
     pub fn wakes_in(&self, now: Instant) -> Option<Duration> {
-        (self.since + PATIENCE).checked_duration_since(now).filter(|left| !left.is_zero())
+        let patience = (self.since + PATIENCE).checked_duration_since(now).filter(|left| !left.is_zero());
+        patience.into_iter().chain(self.retry_at.map(|_| RETRY_AFTER)).min()
     }
 }
 

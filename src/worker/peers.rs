@@ -185,12 +185,14 @@ impl Peers {
 
     /// Starts the exchange of events or ends it altogether, as soon as the peers' answers allow a decision.
     fn settle(&mut self, now: Instant) -> Result<()> {
-        let Some(asking) = &self.asking else { return Ok(()) };
+        let Some(asking) = &mut self.asking else { return Ok(()) };
         let answers = || self.connections.iter().filter_map(|(name, connection)| Some((name, connection.answer(now)?)));
         match asking.decide(answers().map(|(_, answer)| answer), now) {
             Decision::Ask => return Ok(()),
             Decision::Exchange { is_verified } => {
-                transaction(|| copy_detection::settle(catalog::PlaceDecision::Free { is_verified }))?;
+                if !asking.settle(is_verified, now)? {
+                    return Ok(());
+                }
                 self.connections.values_mut().for_each(PeerConnection::start_exchange);
             }
             Decision::Hold => {

@@ -300,11 +300,7 @@ impl<'a> Batch<'a> {
                 Ok(outcomes) => {
                     jobs.into_iter().zip(outcomes).try_for_each(|(job, outcome)| self.note(job, outcome))?
                 }
-                Err(why)
-                    if [state::LOCK_NOT_AVAILABLE, state::DEADLOCK]
-                        .iter()
-                        .any(|one| why.sqlstate.as_bytes() == *one) =>
-                {
+                Err(why) if why.is_of_lock() => {
                     jobs.into_iter().try_for_each(|job| self.put_off(job, why.clone()))?;
                 }
                 Err(_) if jobs.len() > 1 => groups.extend([jobs.split_off(jobs.len() / 2), jobs]),

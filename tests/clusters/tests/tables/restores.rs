@@ -54,6 +54,33 @@ async fn restored_table_gets_its_rows_back_and_skips_their_keys() {
 }
 
 #[tokio::test]
+async fn restored_table_skips_its_keys_also_if_it_is_locked_at_the_start() {
+    let server = Cluster::start(&Postgres::fifteen(), &[("max_prepared_transactions", "1")]);
+    let (paris, tokyo) = (server.database("paris").await, server.database("tokyo").await);
+    paris.run(&format!("{TABLE}; SELECT gundb.track_table('t')")).await;
+    tokyo.run(TABLE).await;
+    carry(&paris, &tokyo).await;
+    tokyo.run("SELECT gundb.track_table('t')").await;
+    meet_for_keys(&[&paris, &tokyo]).await;
+    paris.run("BEGIN; LOCK t; PREPARE TRANSACTION 'migration'").await;
+    let backup = server.base_backup(&[]);
+    backup.launch();
+    let restored = backup.connect("paris").await;
+    let worker = "FROM pg_stat_activity WHERE backend_type = 'gundb worker' AND datname = 'paris'";
+    until(&restored, &format!("SELECT count(*) = 1 {worker} AND wait_event = 'Extension'")).await;
+    assert_eq!(restored.refusal("SET LOCAL lock_timeout = 10; SELECT gundb.take_over()").await, "55P03");
+
+    restored.run("ROLLBACK PREPARED 'migration'").await;
+    until(&restored, "SELECT last_value > 100000 FROM t_id_seq").await;
+    assert!(insert_retrying(&restored).await > 100_000);
+    // The worker settles by itself.
+    let original = paris.value("SELECT coalesce(max(directory), '') FROM gundb.place").await;
+    until(&restored, &format!("SELECT EXISTS (SELECT FROM gundb.place WHERE directory <> '{original}')")).await;
+    meet(&[&restored, &tokyo]).await;
+    assert_eq!(tokyo.number("SELECT count(*) FROM t").await, 1);
+}
+
+#[tokio::test]
 async fn copied_table_gets_keys_of_its_own_with_its_first_peer() {
     let server = Cluster::start(&Postgres::fifteen(), &[]);
     let paris = server.database("paris").await;
