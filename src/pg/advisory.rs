@@ -116,14 +116,10 @@ pub fn lock_epoch_blocks() -> Result<()> {
     lock(DatabaseLock::PackEpochs.tag())
 }
 
-/// Waits for every other transaction that decides whether this database is the site.
+/// Waits for every other transaction that decides whether this database is the site. Must be taken before any
+/// stream is locked.
 pub fn lock_place() -> Result<()> {
     lock(DatabaseLock::Place.tag())
-}
-
-/// Takes the lock of [`lock_place`] if it is free.
-pub fn try_lock_place() -> bool {
-    try_lock(DatabaseLock::Place.tag())
 }
 
 /// Waits for every other transaction that creates a table of this name. (Two names with the same hash wait for each

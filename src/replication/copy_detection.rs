@@ -27,7 +27,6 @@ fn is_verified() -> Result<bool> {
 
 /// Records the current place as the site's own on an administrator's word, which permits the exchange of events.
 pub fn take_over() -> Result<()> {
-    advisory::lock_place()?;
     if settle(PlaceDecision::TakenOver, &mut Vec::new(), LockTimeout::Session)? {
         return Ok(());
     }
@@ -37,13 +36,14 @@ pub fn take_over() -> Result<()> {
         .into())
 }
 
-/// Like [`take_over`], when no peer knows of another copy. Returns false if a lock is in the way. `skipped` are the
+/// Like [`take_over`], when no peer knows of another copy. Returns false if a table is locked. `skipped` are the
 /// relations whose keys earlier attempts have skipped.
 pub fn try_settle(is_verified: bool, skipped: &mut Vec<Oid>) -> Result<bool> {
-    Ok(advisory::try_lock_place() && settle(PlaceDecision::Free { is_verified }, skipped, LockTimeout::Short)?)
+    settle(PlaceDecision::Free { is_verified }, skipped, LockTimeout::Short)
 }
 
 fn settle(decision: PlaceDecision<'_>, skipped: &mut Vec<Oid>, patience: LockTimeout) -> Result<bool> {
+    advisory::lock_place()?;
     let has_fresh_keys = standing()? == Standing::Settled || skip_keys(skipped, patience)?;
     if has_fresh_keys && catalog::has_place()? {
         catalog::record_place(&here(), decision)?;

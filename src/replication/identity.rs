@@ -3,10 +3,10 @@
 use crate::catalog;
 use crate::error::{Error, Result, state};
 use crate::log::run;
-use crate::pg::boundary;
 use crate::pg::call::ret;
 use crate::pg::spi::as_owner;
 use crate::pg::yielding::again_after_deadlock;
+use crate::pg::{advisory, boundary};
 use crate::replication::keyring;
 use crate::replication::{copy_detection, signatures};
 use crate::sql_function;
@@ -39,6 +39,7 @@ sql_function! {
 /// Draws the identity of the next run. The current run ends at commit, while the locks taken here still block all
 /// appenders. Until then, and after a rollback, nothing has changed.
 fn become_another(name: &str) -> Result<SiteId> {
+    advisory::lock_place()?;
     again_after_deadlock(catalog::lock_all_streams)?;
     let (_, before) = run::open()?;
     let site = run::random_site()?;
