@@ -612,9 +612,13 @@ impl Database {
 
     /// Records that a transaction that wrote the record of `run` has committed.
     pub fn set_recorded(&self, run: u64) {
-        let mut running = self.running.lock();
-        if running.run == run {
-            running.recorded = true;
+        let is_new_site = {
+            let mut running = self.running.lock();
+            running.run == run && !core::mem::replace(&mut running.recorded, true) && running.previous == 0
+        };
+        if is_new_site {
+            // The worker then records the place. Without it, the first restart would look like a restore.
+            self.peers_changed();
         }
     }
 

@@ -1,7 +1,7 @@
 //! Sites with tracked tables that are restored or copied.
 
 use super::{carry, meet, meet_for_keys, until};
-use gundb_clusters::{Cluster, Postgres, Session};
+use gundb_clusters::{Cluster, Postgres, Session, Stop};
 
 const TABLE: &str = "SELECT gundb.set_site_name(current_database()); CREATE TABLE t (id serial PRIMARY KEY, name text)";
 
@@ -78,6 +78,30 @@ async fn restored_table_skips_its_keys_also_if_it_is_locked_at_the_start() {
     until(&restored, &format!("SELECT EXISTS (SELECT FROM gundb.place WHERE directory <> '{original}')")).await;
     meet(&[&restored, &tokyo]).await;
     assert_eq!(tokyo.number("SELECT count(*) FROM t").await, 1);
+}
+
+#[tokio::test]
+async fn first_restart_of_sites_without_peers_skips_no_keys() {
+    let server = Cluster::start(&Postgres::fifteen(), &[]);
+    let (paris, tokyo) = (server.database("paris").await, server.database("tokyo").await);
+    // The workers are idle before the sites first write.
+    let workers = "FROM pg_stat_activity WHERE backend_type = 'gundb worker' AND datname IN ('paris', 'tokyo')";
+    until(&paris, &format!("SELECT count(*) = 2 {workers} AND wait_event = 'Extension'")).await;
+    paris.run(&format!("{TABLE}; SELECT gundb.track_table('t')")).await;
+    tokyo.run(TABLE).await;
+    carry(&paris, &tokyo).await;
+    tokyo.run("SELECT gundb.track_table('t')").await;
+    meet_for_keys(&[&paris, &tokyo]).await;
+    let keys = [("paris", insert(&paris).await), ("tokyo", insert(&tokyo).await)];
+    for site in [paris, tokyo] {
+        until(&site, "SELECT EXISTS (SELECT FROM gundb.place)").await;
+    }
+
+    server.stop(Stop::Fast);
+    server.launch();
+    for (name, key) in keys {
+        assert_eq!(insert(&server.connect(name).await).await, key + 1);
+    }
 }
 
 #[tokio::test]
