@@ -114,7 +114,7 @@ pub fn track(table: Oid, options: &Options) -> Result<Tracked> {
     if tracked.declarations.origin.is_some() {
         keys::maintain(&tracked, keys::Turn::Tracking)?;
         series::ensure_trigger(&tracked)?;
-        if before.is_none() {
+        if before.is_none_or(|before| before.is_blank()) {
             follow::confirm(&tracked)?;
         }
         for sequence in catalog::sequences_of(table)? {

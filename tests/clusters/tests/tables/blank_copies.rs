@@ -71,3 +71,18 @@ async fn table_from_a_dump_of_the_schema_takes_its_data_later() {
     let same = "SELECT gundb.site_id() || ' ' || gundb.digest('t') || ' ' || begun_at FROM gundb.tracked_table";
     assert_eq!(copy.value(same).await, paris.value(same).await);
 }
+
+#[tokio::test]
+async fn table_from_a_dump_of_the_schema_confirms_the_options_as_it_joins() {
+    let server = Cluster::start(&Postgres::fifteen(), &[]);
+    let paris = server.database("paris").await;
+    paris.run("SELECT gundb.set_site_name('paris'); CREATE TABLE t (k int PRIMARY KEY, n int)").await;
+    paris.run(r#"SELECT gundb.track_schema('public', options => '{"t": {"series": ["n"]}}')"#).await;
+    let lima = blank_copy(&server, "lima").await;
+    lima.run("SELECT gundb.set_site_name('lima')").await;
+    carry(&paris, &lima).await;
+    let own =
+        "FROM gundb.definition WHERE site = gundb.site_id() AND type IN ('TableTracked', 'TableOptionsConfirmed')";
+    until(&lima, &format!("SELECT count(DISTINCT type) = 2 {own}")).await;
+    assert_eq!(lima.number(&format!("SELECT count(DISTINCT xmin::text) {own}")).await, 1, "transactions");
+}
