@@ -51,7 +51,8 @@ UNION ALL SELECT ARRAY['tax/' || id, to_jsonb(r)::text] FROM app.tax r WHERE gun
 EXPORT = "SELECT gundb.export_bundle(%s::text[], %s::gundb.clock)"
 ACKNOWLEDGED = """SELECT count(*) FROM gundb.definition
 WHERE type = 'Acknowledged' AND site NOT IN (SELECT site FROM gundb.own_run)"""
-PENDING = "SELECT replace(key, 'app.', '') FROM gundb.table_late"
+PENDING = """SELECT ARRAY[replace(event_stream, 'scope/', ''), replace(key, 'app.', '')] FROM gundb.pending
+WHERE kind = 'row'"""
 SCOPE_OF = "SELECT shop FROM app.sale WHERE id = {0}"
 
 
@@ -345,27 +346,36 @@ class World:
     def differences(self) -> list[str]:
         """A site may lack only a pending row, whose key it shows in another scope.
 
-        Or it shows the row's code in another scope, in a row that is pending at the hub, which alone settles that.
+        Or it shows the row's code in another scope, and one of these two rows waits for its key at the hub. Only the
+        hub settles such a clash, once it shows both.
         """
         rows = {
             (name, scope): dict(site.app.ask(ROWS.format(scope)))
             for name, site in self.sites.items()
             for scope in self.grants[name]
         }
-        pending = {name: site.admin.ask(PENDING) for name, site in self.sites.items()}
-        lines = []
-        for (name, scope), own in rows.items():
-            shown = {key: row for other in self.grants[name] - {scope} for key, row in rows[name, other].items()}
-            codes = {json.loads(row).get("code") for key, row in shown.items() if key in pending["a"]} - {None}
-            for other in self.sites:
-                lines += [
-                    f"{key} of {scope} is {own.get(key)} at {name}, and {row} at {other}"
-                    for key, row in rows.get((other, scope), {}).items()
-                    if own.get(key) != row
-                    and (
-                        key in own
-                        or key not in pending[name]
-                        or not (key in shown or json.loads(row).get("code") in codes)
-                    )
-                ]
-        return lines
+        pending = {(name, *row) for name, site in self.sites.items() for row in site.admin.ask(PENDING)}
+
+        def waits_for_key(name: str, scope: str, key: str) -> bool:
+            others = self.grants[name] - {scope}
+            return (name, scope, key) in pending and any(key in rows[name, other] for other in others)
+
+        def waits_for_hub(name: str, scope: str, key: str, code: str | None) -> bool:
+            return (name, scope, key) in pending and any(
+                waits_for_key("a", scope, key) or waits_for_key("a", other, holder)
+                for other in self.grants[name] - {scope}
+                for holder, row in rows[name, other].items()
+                if code and json.loads(row).get("code") == code
+            )
+
+        return [
+            f"{key} of {scope} is {own.get(key)} at {name}, and {row} at {other}"
+            for (name, scope), own in rows.items()
+            for other in self.sites
+            for key, row in rows.get((other, scope), {}).items()
+            if own.get(key) != row
+            and (
+                key in own
+                or not (waits_for_key(name, scope, key) or waits_for_hub(name, scope, key, json.loads(row).get("code")))
+            )
+        ]
