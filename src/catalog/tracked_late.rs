@@ -96,6 +96,12 @@ pub fn late_row_keys(part: PartId) -> Result<Vec<String>> {
     run_in(Mode::Read, statement, &[arg::oid(part.table), part.scope_arg()], |row| row.text(1))
 }
 
+/// Returns true if, by the active snapshot, a table has a row that is late for another reason than a lock.
+pub fn has_failed_rows(table: Oid) -> Result<bool> {
+    let statement = "SELECT FROM gundb.table_late WHERE relation = $1 AND sqlstate <> '55P03' LIMIT 1";
+    Ok(!run_in(Mode::Read, statement, &[arg::oid(table)], |_| Some(()))?.is_empty())
+}
+
 /// Returns the streams in which a table has late rows.
 pub fn late_streams(table: Oid) -> Result<Vec<StreamId>> {
     let statement = "SELECT DISTINCT gundb.stream_of(dot) FROM gundb.table_late WHERE relation = $1";

@@ -30,13 +30,15 @@ use gundb_core::{StreamId, quantity};
 use pgrx::pg_sys::{self, Oid};
 use std::rc::Rc;
 
-/// Returns the reason why a table cannot gain scopes now.
+const HAS_PENDING_ROWS: &str = "it cannot gain scopes while gundb.pending lists rows of it";
+
+/// Returns the reason why a table cannot gain scopes now. Rows that wait for a lock are left to [`declare`].
 pub fn obstacle(tracked: &Tracked) -> Result<Option<String>> {
     let readers = catalog::readers_of(&tracked.stream)?;
     Ok(Some(if !readers.is_empty() {
         format!("with scopes, its stream gets no more events. First drop {}", readers.join(", "))
-    } else if !spi::with_latest_snapshot(|| catalog::late_row_keys(tracked.id()))?.is_empty() {
-        "it cannot gain scopes while gundb.pending lists rows of it".to_owned()
+    } else if spi::with_latest_snapshot(|| catalog::has_failed_rows(tracked.table))? {
+        HAS_PENDING_ROWS.to_owned()
     } else if first::stale(tracked).next().is_some() || !first::undecided(tracked).is_empty() || awaits_cut(tracked)? {
         "it cannot gain scopes until its rows are settled; see gundb.health".to_owned()
     } else {
@@ -63,6 +65,9 @@ pub fn lock(tables: &[(Rc<Tracked>, bool)]) -> Result<()> {
 
 /// Gives scopes to a table that has been [locked](lock), at the hub.
 pub fn declare(table: Oid, choice: &Choice) -> Result<()> {
+    // Deliveries that were under way have met the locks, and left their rows late.
+    merge::retry(table)?;
+    capture::write_all()?;
     let before = table::find(table)?.ok_or_else(|| internal("a tracked table is not tracked"))?;
     let refuse = |why: &str| {
         let message = format!("cannot give scopes to table {}", catalog::quoted_table(table)?);
@@ -70,6 +75,9 @@ pub fn declare(table: Oid, choice: &Choice) -> Result<()> {
     };
     let Some(origin) = before.declarations.origin else { return refuse("it has not joined the other sites yet") };
     obstacle(&before)?.map_or(Ok(()), |why| refuse(&why))?;
+    if !spi::with_latest_snapshot(|| catalog::late_row_keys(before.id()))?.is_empty() {
+        return refuse(HAS_PENDING_ROWS);
+    }
     let property = |name: &str| before.all_columns().find(|it| it.name == name).map_or(name, |it| &it.declared).into();
     let Some(scoping) = declare::scoping(table, origin, choice, property)? else { return Ok(()) };
     let gained = Gained { covered: late::held(&before)?, at: run::next_stamp()? };

@@ -326,3 +326,51 @@ async fn device_sends_late_events_in_its_first_session_with_the_hub() {
     till.says(&["sync", "--once"]);
     until_says(&firm.hub, SALES, "t:north:0").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn rows_that_are_pending_for_a_lock_do_not_hold_up_the_scopes() {
+    for is_own_lock in [true, false] {
+        let firm = Firm::new(SHARE).await;
+        let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
+        let (caller, clerk) = (firm.server.connect("hub").await, firm.server.connect("hub").await);
+        let deliver = async || {
+            north.run("UPDATE sale SET total = total + 10 WHERE id = 'n'").await;
+            until(hub, "SELECT count(*) = 1 FROM gundb.pending").await;
+        };
+        let write = "BEGIN; UPDATE sale SET total = total + 100 WHERE id = 'n'";
+        if is_own_lock {
+            caller.run(write).await;
+            deliver().await;
+            caller.run(&format!("{SCOPES}; COMMIT")).await;
+        } else {
+            clerk.run(write).await;
+            tokio::join!(caller.run(SCOPES), async {
+                until(hub, "SELECT count(*) > 0 FROM pg_locks WHERE NOT granted").await;
+                deliver().await;
+                clerk.run("COMMIT").await;
+            });
+        }
+        assert_eq!(hub.number("SELECT count(*) FROM gundb.scope").await, 2);
+        until_says(hub, SALES, "[n:north:111 secret:south:1]").await;
+        until_says(&north, SALES, "[n:north:111]").await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn row_that_cannot_be_written_holds_up_the_scopes() {
+    let firm = Firm::new(SHARE).await;
+    let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
+    hub.run("ALTER TABLE sale ADD CONSTRAINT small CHECK (total < 10)").await;
+    // Its lock hides the check's failure until the call tries the row.
+    let caller = firm.server.connect("hub").await;
+    caller.run("BEGIN; SELECT FROM sale FOR UPDATE").await;
+    north.run("UPDATE sale SET total = total + 10 WHERE id = 'n'").await;
+    until(hub, "SELECT count(*) = 1 FROM gundb.pending").await;
+    assert_eq!(caller.try_run(SCOPES).await.unwrap_err().sqlstate(), "55000");
+    caller.run("ROLLBACK; SELECT gundb.retry_pending()").await;
+    until(hub, "SELECT count(*) = 1 FROM gundb.pending WHERE sqlstate = '23514'").await;
+    assert!(hub.try_run(SCOPES).await.unwrap_err().to_string().contains("gundb.pending lists rows"));
+    hub.run("ALTER TABLE sale DROP CONSTRAINT small; SELECT gundb.retry_pending()").await;
+    hub.run(SCOPES).await;
+    until_says(hub, SALES, "[n:north:11 secret:south:1]").await;
+}
