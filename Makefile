@@ -204,7 +204,7 @@ test-storm: $(VERSIONS:%=extension-%) ## A few of those lives, which together ha
 	@JOBS=2 tests/storm.sh fleet --seeds 15340,2018,2071,2094,3080 --shrink 20
 	@JOBS=2 tests/storm.sh numbers --seeds 1-3,1082
 	@JOBS=2 tests/storm.sh steps --seeds 3,20044
-	@JOBS=2 tests/storm.sh scopes --seeds 1-3,27,90043,90387
+	@JOBS=2 tests/storm.sh scopes --seeds 1-3,27,90043,90387,93496
 	@JOBS=2 tests/storm.sh production --seeds 1-4
 	@JOBS=1 tests/storm.sh years --seeds 167 --steps 3 --shrink 20
 

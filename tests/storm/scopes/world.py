@@ -346,8 +346,8 @@ class World:
     def differences(self) -> list[str]:
         """A site may lack only a pending row, whose key it shows in another scope.
 
-        Or it shows the row's code in another scope, and one of these two rows waits for its key at the hub. Only the
-        hub settles such a clash, once it shows both.
+        A row or its update may also be pending if the site shows its code in another scope, and one of these two rows
+        waits for its key at the hub. Only the hub settles such a clash, once it shows both.
         """
         rows = {
             (name, scope): dict(site.app.ask(ROWS.format(scope)))
@@ -360,7 +360,8 @@ class World:
             others = self.grants[name] - {scope}
             return (name, scope, key) in pending and any(key in rows[name, other] for other in others)
 
-        def waits_for_hub(name: str, scope: str, key: str, code: str | None) -> bool:
+        def waits_for_hub(name: str, scope: str, key: str, wanted: str) -> bool:
+            code = json.loads(wanted).get("code")
             return (name, scope, key) in pending and any(
                 waits_for_key("a", scope, key) or waits_for_key("a", other, holder)
                 for other in self.grants[name] - {scope}
@@ -374,8 +375,6 @@ class World:
             for other in self.sites
             for key, row in rows.get((other, scope), {}).items()
             if own.get(key) != row
-            and (
-                key in own
-                or not (waits_for_key(name, scope, key) or waits_for_hub(name, scope, key, json.loads(row).get("code")))
-            )
+            and not waits_for_hub(name, scope, key, row)
+            and not (waits_for_hub(other, scope, key, own[key]) if key in own else waits_for_key(name, scope, key))
         ]
