@@ -1,22 +1,20 @@
 """The measurements of benches/retention.sh, which starts the server."""
 
-import contextlib
 import http.client
 import json
 import os
-import select
 import shutil
 import socket
 import statistics
 import struct
 import subprocess
 import sys
-import threading
 import time
 from pathlib import Path
 from typing import Any
 
 import psycopg
+from storm.line import Line
 
 HOME, PROGRAM = Path(sys.argv[1]), sys.argv[2]
 PORT = int(os.environ["PGPORT"])
@@ -70,30 +68,6 @@ class Site:
     def drop(self) -> None:
         self.session.close()
         subprocess.run(["dropdb", "--force", self.name], check=True)
-
-
-class Line:
-    """A proxy that counts bytes, and breaks at the given counts."""
-
-    def __init__(self, breaks: list[int]) -> None:
-        self.breaks, self.bytes = breaks, 0
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        threading.Thread(target=self.accept, daemon=True).start()
-
-    def accept(self) -> None:
-        while True:
-            threading.Thread(target=self.forward, args=self.listener.accept()[:1], daemon=True).start()
-
-    def forward(self, near: socket.socket) -> None:
-        with near, socket.create_connection(("127.0.0.1", PORT)) as far, contextlib.suppress(OSError):
-            for end in (near, far):
-                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            while data := (source := select.select([near, far], [], [])[0][0]).recv(1 << 16):
-                self.bytes += len(data)
-                if self.breaks and self.bytes > self.breaks[0]:
-                    del self.breaks[0]
-                    return
-                (far if source is near else near).sendall(data)
 
 
 def pass_days(days: int) -> None:
@@ -171,16 +145,17 @@ def year() -> None:
 
 def joined(hub: Site, name: str, keeps_all: bool, breaks: list[int]) -> tuple[float, int]:
     """Returns the seconds and bytes until a new site has the table."""
-    new, line = Site(name), Line(breaks)
+    new, line = Site(name), Line(PORT, breaks=breaks)
     keep = "" if keeps_all else f"SELECT gundb.set_retention('stock', '90 days', '{hub.name}')"
     begun = time.monotonic()
-    new.ask(f"{TABLE}; SELECT gundb.add_peer('{hub.name}', '{hub.url(line.listener.getsockname()[1])}'); {keep}")
+    new.ask(f"{TABLE}; SELECT gundb.add_peer('{hub.name}', '{hub.url(line.port)}'); {keep}")
     new.until(f"SELECT gundb.sync_now('{hub.name}')")
     new.ask("SELECT gundb.track_table('stock')")
     result = time.monotonic() - begun, line.bytes
     if new.ask(ROWS) != hub.ask(ROWS) or line.breaks:
         sys.exit(f"retention: the table of {name} differs, or its line did not break")
     new.drop()
+    line.close()
     hub.ask(f"SELECT gundb.retire_site('{name}')")
     return result
 

@@ -20,4 +20,5 @@ cluster_stop sites
 cluster_use sites
 cluster_as_server env LD_PRELOAD="$cluster_home/machine.so" "$(command -v pg_ctl)" start --wait --pgdata="$PGHOST/data" \
     --log="$(cluster_log sites)" --options="-p $PGPORT" >/dev/null
-target/venv-python/bin/python benches/retention.py "$cluster_home" "${GUNDB_BINARY-target/binary/gundb}" "$@"
+PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=tests target/venv-python/bin/python benches/retention.py \
+    "$cluster_home" "${GUNDB_BINARY-target/binary/gundb}" "$@"

@@ -1,17 +1,22 @@
-"""A line that ends each connection after so many bytes, counted in both directions."""
+"""A proxy that counts the bytes of both directions, and breaks connections."""
 
 import contextlib
 import select
 import socket
 import threading
+from collections.abc import Iterable
 from pathlib import Path
 
 
 class Line:
-    def __init__(self, to: Path | int, limit: int | None = None) -> None:
-        """Leads from a free port of loopback to a Unix socket, or to another port."""
+    def __init__(self, to: Path | int, limit: int | None = None, breaks: Iterable[int] = ()) -> None:
+        """Leads from a free port of loopback to a Unix socket, or to another port.
+
+        Each connection ends after `limit` bytes. A connection also ends when the bytes of all pass one of `breaks`.
+        """
         self.to = to
         self.limit = limit
+        self.breaks = sorted(breaks)
         self.connections = 0
         self.bytes = 0
         self.listener = socket.create_server(("127.0.0.1", 0))
@@ -43,6 +48,11 @@ class Line:
                     self.bytes += sent
                 for end in readable:
                     if not (data := end.recv(room)):
+                        return
+                    if self.breaks and self.bytes + len(data) > self.breaks[0]:
+                        del self.breaks[0]
+                        # The lost bytes were sent, so they count.
+                        self.bytes += len(data)
                         return
                     waiting[far if end is near else near] = data
 
