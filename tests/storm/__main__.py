@@ -15,11 +15,11 @@ from pathlib import Path
 from queue import SimpleQueue
 
 from storm.dice import seeds
-from storm.life import FEATURES, Life, draw_features, draw_life, used_features
 from storm.server import Server
-from storm.shrinking import shrink
+from storm.tables.life import FEATURES, Life, draw_features, draw_life, used_features
+from storm.tables.shrinking import shrink
+from storm.tables.world import Equipment, Outcome, live
 from storm.verdict import Verdict
-from storm.world import Equipment, Outcome, live
 
 REPORTED_PERCENT_MAX = 2
 

@@ -3,6 +3,6 @@
 life      the steps that a seed gives
 database  a PostgreSQL site, with its application
 device    an edge node, and its way to the hub
-world     the members of a life, and what each step does to them
+members   the members of a life, and what each step does to them
 oracles   what must hold after each step, and at the end
 """

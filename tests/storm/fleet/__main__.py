@@ -18,10 +18,10 @@ from storm.dice import Dice, seeds
 from storm.fleet import oracles
 from storm.fleet.database import PREPARE_TEMPLATE
 from storm.fleet.life import OPTIONAL, Life, Step, draw_life
-from storm.fleet.world import World
+from storm.fleet.members import Fleet
 from storm.holdings import count_cuts
 from storm.server import CRASH, TIMEOUT, Server, Session, holds_within
-from storm.shrinking import shrink_steps
+from storm.tables.shrinking import shrink_steps
 from storm.verdict import Finding, Verdict
 
 VERDICTS = (*oracles.Breach, Verdict.LOST_EVENT, Verdict.ERROR, Verdict.STUCK, Verdict.CRASH)
@@ -72,51 +72,51 @@ def prepare(directory: Path, version: int) -> Server:
     return server
 
 
-def carry_out(life: Life, world: World) -> None:
-    world.begin()
+def carry_out(life: Life, fleet: Fleet) -> None:
+    fleet.begin()
     for step in life.steps:
-        world.take(step.action, step.dice)
-        oracles.check_step(world)
-        if world.short and step.action == "cut":
-            oracles.count_dropped(world)
-    world.tell("-- all devices are switched on, the revoked ones are retired, and all others exchange events")
-    for device in world.devices:
+        fleet.take(step.action, step.dice)
+        oracles.check_step(fleet)
+        if fleet.short and step.action == "cut":
+            oracles.count_dropped(fleet)
+    fleet.tell("-- all devices are switched on, the revoked ones are retired, and all others exchange events")
+    for device in fleet.devices:
         device.is_stopped = False
 
     def has_settled() -> bool:
-        world.end_loss()
-        world.retire(Dice(""))
-        world.exchange_with_all()
-        world.accept_gaps()
-        for site in (world.hub, world.north):
+        fleet.end_loss()
+        fleet.retire(Dice(""))
+        fleet.exchange_with_all()
+        fleet.accept_gaps()
+        for site in (fleet.hub, fleet.north):
             site.consume()
-        oracles.check_step(world)
-        return not oracles.awaited_sites(world)
+        oracles.check_step(fleet)
+        return not oracles.awaited_sites(fleet)
 
-    world.exchange_with_all()
+    fleet.exchange_with_all()
     if not holds_within(has_settled, TIMEOUT):
-        raise Finding(Verdict.STUCK, f"orders are not done at: {'; '.join(oracles.awaited_sites(world))}")
+        raise Finding(Verdict.STUCK, f"orders are not done at: {'; '.join(oracles.awaited_sites(fleet))}")
 
     def is_well() -> bool:
-        world.exchange_with_all()
-        world.accept_gaps()
-        return not oracles.retention_faults(world)
+        fleet.exchange_with_all()
+        fleet.accept_gaps()
+        return not oracles.retention_faults(fleet)
 
     if life.has_retention:
-        if oracles.retention_faults(world) and not holds_within(is_well, TIMEOUT, pause_max=1):
-            raise Finding(oracles.Breach.UNWELL, "; ".join(oracles.retention_faults(world)))
-        oracles.self_checks_pass(world)
+        if oracles.retention_faults(fleet) and not holds_within(is_well, TIMEOUT, pause_max=1):
+            raise Finding(oracles.Breach.UNWELL, "; ".join(oracles.retention_faults(fleet)))
+        oracles.self_checks_pass(fleet)
 
     def views_agree() -> bool:
         # A restore of the hub may have undone the last definition.
-        world.hub.define_doses(world.doses_version)
-        world.exchange_with_all()
-        return not oracles.shared_view_faults(world)
+        fleet.hub.define_doses(fleet.doses_version)
+        fleet.exchange_with_all()
+        return not oracles.shared_view_faults(fleet)
 
-    if oracles.shared_view_faults(world) and not holds_within(views_agree, TIMEOUT):
-        raise Finding(oracles.Breach.VIEW, "; ".join(oracles.shared_view_faults(world)))
-    oracles.consumers_get_every_id(world)
-    oracles.check_step(world)
+    if oracles.shared_view_faults(fleet) and not holds_within(views_agree, TIMEOUT):
+        raise Finding(oracles.Breach.VIEW, "; ".join(oracles.shared_view_faults(fleet)))
+    oracles.consumers_get_every_id(fleet)
+    oracles.check_step(fleet)
 
 
 def live(life: Life, servers: Servers, program: Path) -> Outcome:
@@ -126,13 +126,13 @@ def live(life: Life, servers: Servers, program: Path) -> Outcome:
             used = (servers[life.hub_version], servers[life.north_version])
             for server in servers.values():
                 server.set_self_check(is_frequent=life.has_retention)
-            world = World(used, program, Path(directory), outcome.story)
-            carry_out(life, world)
-            outcome.counts.update(devices=len(world.joined()), orders=len(world.orders))
-            outcome.counts.update(revocations=len(world.revocations))
-            outcome.counts.update({"events about forgotten persons": world.written_again})
-            dropped = oracles.count_dropped(world) if life.has_retention else 0
-            outcome.counts.update({"cuts": count_cuts(world.hub.session), "dropped events": dropped})
+            fleet = Fleet(used, program, Path(directory), outcome.story)
+            carry_out(life, fleet)
+            outcome.counts.update(devices=len(fleet.joined()), orders=len(fleet.orders))
+            outcome.counts.update(revocations=len(fleet.revocations))
+            outcome.counts.update({"events about forgotten persons": fleet.written_again})
+            dropped = oracles.count_dropped(fleet) if life.has_retention else 0
+            outcome.counts.update({"cuts": count_cuts(fleet.hub.session), "dropped events": dropped})
         except Finding as finding:
             outcome.finding = finding
         except psycopg.Error as error:

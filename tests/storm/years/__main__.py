@@ -17,7 +17,7 @@ import psycopg
 from storm.dice import Dice, seeds
 from storm.production.machines import USER
 from storm.server import CRASH
-from storm.shrinking import shrink_steps
+from storm.tables.shrinking import shrink_steps
 from storm.verdict import Finding, Verdict
 from storm.years.ledger import Breach
 from storm.years.life import DAY, OCCASIONAL, STEPS, Life, draw_life

@@ -7,7 +7,7 @@ from functools import partial
 from typing import TypeVar
 
 from storm.application import TABLES
-from storm.life import SITES, Life
+from storm.tables.life import SITES, Life
 from storm.writes import Statement
 
 T = TypeVar("T")

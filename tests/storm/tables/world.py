@@ -16,11 +16,11 @@ from storm.application import TABLES
 from storm.dice import Dice
 from storm.edge import Edge
 from storm.judge import await_repeated_orders, exchange_all, judge
-from storm.life import SITES, Life, Step
-from storm.retention import Retention
 from storm.server import CRASH, Server, wait_until
 from storm.site import Dump, Record, Site
-from storm.transactions import transact
+from storm.tables.life import SITES, Life, Step
+from storm.tables.retention import Retention
+from storm.tables.transactions import transact
 from storm.verdict import Finding, Verdict
 
 JOIN = "SELECT " + ", ".join(f"gundb.track_table('{table}')" for table in TABLES)

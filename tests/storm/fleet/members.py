@@ -1,4 +1,4 @@
-"""The members of a life, and what each step does to them. The world also notes what the oracles need to know."""
+"""The members of a life, and what each step does to them. The fleet also notes what the oracles need to know."""
 
 import socket
 import time
@@ -47,7 +47,7 @@ def free_port() -> int:
         return int(listener.getsockname()[1])
 
 
-class World:
+class Fleet:
     def __init__(self, servers: tuple[Server, Server], program: Path, directory: Path, story: list[str]) -> None:
         self.directory, self.tell = directory, story.append
         self.hub, self.north = Database("hub", servers[0], self.tell), Database("north", servers[1], self.tell)
