@@ -1,26 +1,42 @@
 #!/usr/bin/env bash
-# Runs tests/storm on temporary servers. --help lists the arguments.
+# Runs random lives of one kind (tests/storm) on temporary servers. `storm.sh KIND --help` lists the arguments.
 #
-#   storm.sh [ARGUMENT ...]         random lives of an application with tracked tables
-#   storm.sh fleet [ARGUMENT ...]   random lives of a hub with its devices
-#   storm.sh production [ARGUMENT ...]   random lives of a hub with a standby, a pool, rewrites and odd settings
-#   storm.sh years [ARGUMENT ...]   random lives of sites that drop old events, over months of faked time
-#   storm.sh numbers [ARGUMENT ...]   random lives of sites with interleaved keys, series, homes and overlaps
-#   storm.sh steps [ARGUMENT ...]   random lives of sites that follow a schema, with kills and restores
-#   storm.sh scopes [ARGUMENT ...]   random lives of a hub and two shops that have only their own rows
+#   storm.sh [tables] [ARGUMENT ...]     an application with tracked tables
+#   storm.sh numbers [ARGUMENT ...]      sites with interleaved keys, series, homes and overlaps
+#   storm.sh steps [ARGUMENT ...]        sites that follow a schema, with kills and restores
+#   storm.sh scopes [ARGUMENT ...]       a hub and two shops that have only their own rows
+#   storm.sh fleet [ARGUMENT ...]        a hub with its devices
+#   storm.sh production [ARGUMENT ...]   a hub with a standby, a pool, rewrites and odd settings
+#   storm.sh years [ARGUMENT ...]        sites that drop old events, over months of faked time
 #
 #   JOBS=N   lives at a time, each with a PostgreSQL 15 and an 18 of its own; by default one more than there are cores
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-module=storm
-if [[ ${1-} =~ ^(fleet|production|years|numbers|steps|scopes)$ ]]; then
-    module=storm.$1
+kind=tables
+if [[ ${1--} != -* ]]; then
+    kind=$1
     shift
 fi
 
+settings=(jit=off shared_buffers=16MB)
+case $kind in
+tables | numbers | steps | scopes | fleet)
+    settings+=(fsync=off synchronous_commit=off full_page_writes=off wal_level=minimal max_wal_senders=0 autovacuum=off
+        max_connections=40 max_worker_processes=16 timezone=UTC)
+    [[ $kind != fleet ]] || settings+=(gundb.forget_after=0 gundb.reconnect_max=1)
+    ;;
+production) settings+=(fsync=off max_connections=20 wal_keep_size=1GB gundb.reconnect_max=1) ;;
+# These servers sync, since health would warn otherwise.
+years) settings+=(max_connections=20 autovacuum=off timezone=UTC) ;;
+*)
+    echo "unknown kind $kind; choose tables, numbers, steps, scopes, fleet, production or years" >&2
+    exit 2
+    ;;
+esac
+
 tests/python-environment.sh
-[[ $module != storm && $module != storm.production && $module != storm.steps ]] || tests/setup.sh server
+[[ ! $kind =~ ^(tables|steps|production)$ ]] || tests/setup.sh server
 cluster_in_memory=1
 # shellcheck source=tests/cluster.sh
 source tests/cluster.sh
@@ -37,21 +53,12 @@ cp -r "$locales" "$cluster_home/locales"
 chmod -R a+rX "$cluster_home/locales"
 export LOCPATH=$cluster_home/locales
 
-[[ $module != storm.years ]] || cc -O2 -shared -fPIC tests/clusters/src/machine.c -o "$cluster_home/machine.so"
+[[ $kind != years ]] || cc -O2 -shared -fPIC tests/clusters/src/machine.c -o "$cluster_home/machine.so"
 
-settings=(fsync=off synchronous_commit=off full_page_writes=off wal_level=minimal max_wal_senders=0 autovacuum=off
-    jit=off shared_buffers=16MB max_connections=40 max_worker_processes=16 timezone=UTC)
 for version in 15 18; do
-    if [[ $module == storm.production ]]; then
+    if [[ $kind == production || $kind == years ]]; then
         # Each life starts copies of this server.
-        cluster_start "$version" "$version" fsync=off jit=off shared_buffers=16MB max_connections=20 wal_keep_size=1GB \
-            gundb.reconnect_max=1
-        cluster_stop "$version"
-        continue
-    fi
-    if [[ $module == storm.years ]]; then
-        # Each site starts a copy of this server. It syncs, since health would warn otherwise.
-        cluster_start "$version" "$version" jit=off shared_buffers=16MB max_connections=20 autovacuum=off timezone=UTC
+        cluster_start "$version" "$version" "${settings[@]}"
         cluster_stop "$version"
         continue
     fi
@@ -63,5 +70,5 @@ for version in 15 18; do
     fi
 done
 
-PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=tests target/venv-python/bin/python -m "$module" \
+PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=tests target/venv-python/bin/python -m storm "$kind" \
     --home "$cluster_home" --jobs "$jobs" --program "${GUNDB_BINARY-target/debug/gundb}" "$@"

@@ -1,20 +1,23 @@
-"""Random lives of an application whose tracked tables three sites share, on real servers. tests/storm.sh runs it.
+"""Random lives of sites on real servers. A seed gives a life, and tests/storm.sh runs it.
 
-A seed gives a life. These modules only decide, and touch no server:
+One driver runs all kinds of life:
 
+    __main__      arguments, jobs, the servers' log, reports and the summary
+    world         the interface between the driver and a kind of life
     dice          choices that follow from a seed
+    shrinking     shorter lives with the same fault
+    verdict       what can be wrong
+
+Each of the packages tables, numbers, steps, scopes, fleet, production and years has the world of one kind. They share:
+
+    server        a PostgreSQL server, and sessions with it
+    line          a proxy that breaks connections
+    edge          an edge node that relays events
+    site          a database with the tables and their untracked twins
     application   the tables, and the values of their columns
     writes        statements of transactions
     migrations    changes of the schema
-
-These carry a life out, and judge it:
-
-    verdict       what can be wrong
-    server        a PostgreSQL server, and sessions with it
-    site          a database with the tables and their untracked twins
-    edge          an edge node that relays events
+    partitions    changes of a table's partitions
     judge         the comparison of sites at rest
     holdings      the events that a site holds and lacks
-
-Each package has one kind of life.
 """

@@ -1,134 +1,236 @@
-"""Lives random lives of an application on real servers, and judges its tracked tables.
+"""The driver of all kinds of life. It prints a line for each life, a report for each finding, and a summary.
 
-Fails if any life has a fault, or if more than 2 % of them, rounded up, end with a difference that gundb.health reports.
+Programs read the lines that begin with PASS or FAIL. Only the exit status says whether the run as a whole has passed.
 """
 
 import argparse
-import math
+import re
+import shlex
+import shutil
 import sys
 import textwrap
 import time
+import traceback
 from collections import Counter
+from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import replace
+from contextlib import suppress
+from dataclasses import dataclass, fields, replace
 from pathlib import Path
 from queue import SimpleQueue
+from tempfile import TemporaryDirectory
+from threading import Lock
+from typing import Any
+
+import psycopg
 
 from storm.dice import seeds
+from storm.fleet.world import FleetWorld
+from storm.numbers.world import NumbersWorld
+from storm.production.machines import USER
+from storm.production.world import ProductionWorld
+from storm.scopes.world import ScopesWorld
 from storm.server import Server
-from storm.tables.life import FEATURES, Life, draw_features, draw_life, used_features
-from storm.tables.shrinking import shrink
-from storm.tables.world import Equipment, Outcome, live
-from storm.verdict import Verdict
+from storm.shrinking import shrink
+from storm.steps.world import StepsWorld
+from storm.tables.world import TablesWorld
+from storm.verdict import Finding, Verdict
+from storm.world import Equipment, Options, World
+from storm.years.life import STEPS
+from storm.years.sites import PLANTS
+from storm.years.world import YearsWorld
 
-REPORTED_PERCENT_MAX = 2
+Kind = type[World[Any]]
+
+KINDS: dict[str, Kind] = {
+    "tables": TablesWorld,
+    "numbers": NumbersWorld,
+    "steps": StepsWorld,
+    "scopes": ScopesWorld,
+    "fleet": FleetWorld,
+    "production": ProductionWorld,
+    "years": YearsWorld,
+}
+SHRINK_SECONDS = 120
+CRASH = re.compile(r"terminated by (signal|exception)|PANIC|TRAP|panicked|assertion")
+COMMON_VERDICTS = (Verdict.ERROR, Verdict.STUCK, Verdict.CRASH, Verdict.EXCEPTION)
 
 
-def features(text: str) -> set[str]:
-    names = set(filter(None, text.split(",")))
-    if unknown := names - FEATURES.keys():
-        raise argparse.ArgumentTypeError(f"unknown features: {', '.join(sorted(unknown))}")
-    return names
+@dataclass(frozen=True)
+class Outcome:
+    world: World[Any]
+    finding: Finding | None
+
+    def is_like(self, finding: Finding) -> bool:
+        return bool(self.finding and (self.finding.verdict, self.finding.cause) == (finding.verdict, finding.cause))
 
 
-def parse_arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser("tests/storm.sh", description=__doc__, epilog=f"Features: {', '.join(FEATURES)}.")
-    option = parser.add_argument
-    option("--seeds", type=seeds, default="1-20", help="such as 7 or 1-100,250; default: %(default)s")
-    option("--only", type=features, help="features that every life has, and no others")
-    option("--without", type=features, default=set(), help="features that no life has")
+def parse_arguments(name: str, kind: Kind, words: Sequence[str]) -> tuple[argparse.Namespace, Options]:
+    def features(text: str) -> set[str]:
+        names = set(filter(None, text.split(",")))
+        if unknown := names.difference(kind.features):
+            raise argparse.ArgumentTypeError(f"unknown features: {', '.join(sorted(unknown))}")
+        return names
+
+    def option(flag: str, **settings: Any) -> None:
+        if flag.removeprefix("--") in kind.supported:
+            parser.add_argument(flag, default=argparse.SUPPRESS, **settings)
+
+    epilog = f"Features: {', '.join(kind.features)}." if kind.features else None
+    plants = "; ".join(f"{plant}: {effect}" for plant, effect in PLANTS.items())
+    parser = argparse.ArgumentParser(f"tests/storm.sh {name}", description=kind.__doc__, epilog=epilog)
+    parser.add_argument("--seeds", type=seeds, default="1-20", help="such as 7 or 1-100,250; default: %(default)s")
+    option("--only", type=features, nargs="*", help="features that every life has, and no others")
+    option("--without", type=features, nargs="+", help="features that no life has")
     option("--retention", action="store_true", help="skip the seeds whose lives have no retention and no cuts")
-    option("--shrink", type=float, default=120, help="seconds for shrinking a failing life; default: %(default)s")
-    option("--patience", type=float, default=10, help="seconds for workers to end a difference; default: %(default)s")
-    option("--home", type=Path, required=True, help=argparse.SUPPRESS)
-    option("--jobs", type=int, required=True, help=argparse.SUPPRESS)
-    option("--program", type=Path, required=True, help=argparse.SUPPRESS)
-    return parser.parse_args()
+    option("--steps", type=int, help=f"drawn steps of a life; default: {STEPS}")
+    option("--plant", choices=PLANTS, help=f"a fault to plant; the run then passes only if a life finds it. {plants}")
+    option("--shrink", type=float, help=f"seconds for shrinking a failing life; default: {SHRINK_SECONDS}")
+    option("--patience", type=float, help=f"seconds for workers to end a difference; default: {Options.patience}")
+    for flag, parse in (("--home", Path), ("--jobs", int), ("--program", Path)):
+        parser.add_argument(flag, type=parse, required=True, help=argparse.SUPPRESS)
+
+    arguments, others = parser.parse_known_args(words, argparse.Namespace(retention=False, shrink=SHRINK_SECONDS))
+    if others:
+        parser.error(f"the kind {name} does not support {' '.join(others)}")
+    given = {field.name: getattr(arguments, field.name) for field in fields(Options) if field.name in arguments}
+    merged = {key: frozenset().union(*value) for key, value in given.items() if isinstance(value, list)}
+    return arguments, Options(**given | merged)
 
 
-def features_of(seed: int, arguments: argparse.Namespace) -> set[str]:
-    return set(draw_features(seed) if arguments.only is None else arguments.only).difference(arguments.without)
+def command_that_repeats(name: str, seed: int, options: Options) -> str:
+    words = ["tests/storm.sh", name, "--seeds", str(seed)]
+    for field in fields(options):
+        if (value := getattr(options, field.name)) != field.default:
+            words += [f"--{field.name}", ",".join(sorted(value)) if isinstance(value, frozenset) else str(value)]
+    return shlex.join(words)
 
 
-def shrunk(life: Life, outcome: Outcome, equipment: Equipment, seconds: float) -> Outcome:
-    """Returns the outcome of the shortest life with the same finding."""
-    lives, hasty = list[Life](), replace(equipment, patience=0)
+def find_fault(world: World[Any]) -> Finding | None:
+    try:
+        world.run()
+    except Finding as finding:
+        return finding
+    except psycopg.Error as error:
+        return Finding(Verdict.ERROR, f"{error.sqlstate}: {error}", error.sqlstate or "")
+    except Exception as error:
+        return Finding(Verdict.EXCEPTION, traceback.format_exc(), type(error).__name__)
+    return None
 
-    def still_fails(shorter: Life) -> bool:
-        if is_alike := live(shorter, hasty).is_like(outcome):
-            lives.append(shorter)
+
+def live(kind: Kind, life: object, equipment: Equipment) -> Outcome:
+    """Lives a life, and leaves the servers ready for the next. A crash outweighs any other finding."""
+    with TemporaryDirectory(dir=equipment.home) as directory:
+        if USER:
+            shutil.chown(directory, USER)
+        world = kind(life, equipment, Path(directory))
+        try:
+            if finding := find_fault(world):
+                with suppress(psycopg.Error):
+                    world.story.extend(world.explain())
+        finally:
+            log = world.end()
+    for server in equipment.servers.values():
+        server.clear()
+        log += server.new_log_lines()
+    if crashes := [line for line in log if CRASH.search(line)]:
+        finding = Finding(Verdict.CRASH, "\n".join([*crashes, finding.details] if finding else crashes))
+    return Outcome(world, finding)
+
+
+def shrunk(world: World[Any], finding: Finding, seconds: float) -> Outcome:
+    """Returns the outcome of the shortest life with the same finding that is found in time."""
+    kind, equipment = type(world), world.equipment
+    # Most of the shorter lives fail, so they do not wait for the workers at the end.
+    hasty = replace(equipment, options=replace(equipment.options, patience=0))
+    failures: list[Outcome] = []
+
+    def still_fails(life: object) -> bool:
+        if is_alike := (outcome := live(kind, life, hasty)).is_like(finding):
+            failures.append(outcome)
         return is_alike
 
-    # Most runs fail, so they do not wait for the workers at the end. The last ones may have failed only for that.
-    shrink(life, still_fails, seconds)
-    confirmed = (live(shorter, equipment) for shorter in reversed(lives))
-    return next((again for again in confirmed if again.is_like(outcome)), outcome)
+    shrink(world.life, kind.shrinking, still_fails, seconds)
+    shortest_first: Iterator[Outcome] = reversed(failures)
+    if "patience" in kind.supported:
+        # The last ones may have failed only for the haste.
+        shortest_first = (live(kind, failure.world.life, equipment) for failure in reversed(failures))
+    return next((outcome for outcome in shortest_first if outcome.is_like(finding)), Outcome(world, finding))
 
 
-def run_seed(seed: int, equipment: Equipment, arguments: argparse.Namespace) -> Outcome:
-    """Lives the life of a seed, and prints its finding."""
-    life = draw_life(seed, features_of(seed, arguments))
-    outcome = live(life, equipment)
-    if outcome.finding is None:
-        return outcome
-    # A reported difference is no fault, so it is shrunk only if its seed was asked for alone.
-    is_shrunk = outcome.finding.verdict != Verdict.REPORTED_DIFFERENCE or len(arguments.seeds) == 1
-    shown = shrunk(life, outcome, equipment, arguments.shrink) if is_shrunk else Outcome(outcome.finding)
-    command = f"tests/storm.sh --seeds {seed}"
-    command += f" --only '{','.join(sorted(arguments.only))}'" if arguments.only is not None else ""
-    command += f" --without {','.join(sorted(arguments.without))}" if arguments.without else ""
-    lines = [*shown.record.story, "", shown.finding.details if shown.finding else "", "", f"To repeat it: {command}"]
-    text = textwrap.indent("\n".join(lines).strip(), "    ")
-    print(f"seed {seed}: {outcome.finding.verdict.value}\n{text}\n", flush=True)
-    return outcome
+class Storm:
+    """One run: the lives of some seeds, all of one kind."""
 
+    def __init__(self, name: str, words: Sequence[str]) -> None:
+        self.name = name
+        self.kind = KINDS[name]
+        self.arguments, self.options = parse_arguments(name, self.kind, words)
+        drawn = ((seed, self.kind.draw(seed, self.options)) for seed in self.arguments.seeds)
+        self.lives = [(seed, life) for seed, life in drawn if not self.arguments.retention or life.has_retention]
+        self.idle = SimpleQueue[Equipment]()
+        self.output = Lock()
 
-def summarise(outcomes: list[Outcome], seconds: float) -> bool:
-    """Prints the numbers. Returns whether they pass."""
-    counts = Counter(outcome.finding.verdict for outcome in outcomes if outcome.finding)
-    transactions, commits = (
-        sum(one.record.transactions for one in outcomes),
-        sum(one.record.commits for one in outcomes),
-    )
-    cuts, dropped = sum(one.record.cuts for one in outcomes), sum(one.record.dropped for one in outcomes)
-    had = f"{transactions} transactions, {commits} committed, {cuts} cuts, {dropped} dropped events"
-    print(f"{len(outcomes)} lives in {seconds:.0f} seconds, with {had}")
-    if overtaken := sum(one.record.overtaken for one in outcomes):
-        print(f"{overtaken} of the transactions had no twin, since the worker gave an order to forget meanwhile")
-    for verdict in Verdict:
-        print(f"{counts[verdict]:6}  {verdict.value}")
-    reported = counts.pop(Verdict.REPORTED_DIFFERENCE, 0)
-    return not counts and reported <= math.ceil(len(outcomes) * REPORTED_PERCENT_MAX / 100)
+    def run(self) -> bool:
+        start, jobs = time.monotonic(), range(1, min(self.arguments.jobs, len(self.lives)) + 1)
+        with ThreadPoolExecutor(self.arguments.jobs) as pool:
+            for equipment in pool.map(self.equip, jobs):
+                self.idle.put(equipment)
+            outcomes = list(pool.map(lambda drawn: self.run_seed(*drawn), self.lives))
+        self.summarise(outcomes, time.monotonic() - start)
+        return self.passes(outcomes)
 
+    def equip(self, job: int) -> Equipment:
+        home, template = self.arguments.home, self.kind.template
+        servers = {}
+        if template is not None:
+            servers = {version: Server(home / f"{version}-{job}", version, template) for version in (15, 18)}
+        return Equipment(home, self.arguments.program, servers, self.options)
 
-def main() -> int:
-    arguments, start = parse_arguments(), time.monotonic()
-    if arguments.retention:
-        arguments.seeds = [seed for seed in arguments.seeds if "retention" in features_of(seed, arguments)]
-    idle = SimpleQueue[Equipment]()
-    for job in range(1, arguments.jobs + 1):
-        servers = {version: Server(arguments.home / f"{version}-{job}", version) for version in (15, 18)}
-        idle.put(Equipment(servers, arguments.program, arguments.patience))
+    def passes(self, outcomes: Sequence[Outcome]) -> bool:
+        found = [outcome.finding.verdict for outcome in outcomes if outcome.finding]
+        return self.kind.passes(found, len(outcomes), self.options)
 
-    def run(seed: int) -> Outcome:
-        equipment = idle.get()
+    def run_seed(self, seed: int, life: object) -> Outcome:
+        equipment = self.idle.get()
         try:
-            return run_seed(seed, equipment, arguments)
+            start = time.monotonic()
+            outcome = live(self.kind, life, equipment)
+            word = "PASS" if self.passes([outcome]) else "FAIL"
+            remark = f"  {outcome.finding.verdict.value}" if outcome.finding else ""
+            self.print(f"{word} [{time.monotonic() - start:8.3f}s] storm {self.name} seed {seed}{remark}")
+            if outcome.finding:
+                self.report(seed, outcome, outcome.finding)
+            return outcome
         finally:
-            idle.put(equipment)
+            self.idle.put(equipment)
 
-    outcomes = []
-    with ThreadPoolExecutor(arguments.jobs) as pool:
-        for outcome in pool.map(run, arguments.seeds):
-            outcomes.append(outcome)
-            if len(outcomes) % 100 == 0:
-                print(f"{len(outcomes)} of {len(arguments.seeds)} lives", flush=True)
-    lives = (draw_life(seed, features_of(seed, arguments)) for seed in arguments.seeds)
-    if arguments.only is None and (
-        unused := FEATURES.keys() - arguments.without - set().union(*map(used_features, lives))
-    ):
-        print(f"No life had these features: {', '.join(sorted(unused))}.")
-    return 0 if summarise(outcomes, time.monotonic() - start) else 1
+    def report(self, seed: int, outcome: Outcome, finding: Finding) -> None:
+        # A planted fault needs no story. A finding that is no fault gets one only if its seed was asked for alone.
+        is_brief = self.options.plant or (self.passes([outcome]) and len(self.lives) > 1)
+        if not is_brief and "shrink" in self.kind.supported:
+            outcome = shrunk(outcome.world, finding, self.arguments.shrink)
+        lines = [] if is_brief else [*outcome.world.story, ""]
+        lines += [str(outcome.finding), "", f"To repeat it: {command_that_repeats(self.name, seed, self.options)}"]
+        text = textwrap.indent("\n".join(lines), "    ")
+        self.print(f"seed {seed}: {finding.verdict.value}\n{text}\n")
+
+    def summarise(self, outcomes: Sequence[Outcome], seconds: float) -> None:
+        unused = self.kind.unused_features(life for _, life in self.lives) - self.options.without
+        if unused and self.options.only is None:
+            self.print(f"No life had these features: {', '.join(sorted(unused))}.")
+        counts = Counter[str]()
+        for outcome in outcomes:
+            counts.update(outcome.world.counts)
+        had = ", ".join(f"{what} {count}" for what, count in sorted(counts.items()))
+        self.print(f"{len(outcomes)} lives in {seconds:.0f} seconds, with {had or 'nothing to count'}")
+        found = Counter(outcome.finding.verdict for outcome in outcomes if outcome.finding)
+        for verdict in dict.fromkeys((*self.kind.verdicts, *COMMON_VERDICTS, *found)):
+            self.print(f"{found[verdict]:6}  {verdict.value}")
+
+    def print(self, text: str) -> None:
+        with self.output:
+            print(text, flush=True)
 
 
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(0 if Storm(sys.argv[1], sys.argv[2:]).run() else 1)

@@ -1,31 +1,31 @@
 """A server that tests/storm.sh has started, and sessions with it. A server has one life at a time."""
 
-import re
 import subprocess
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 import psycopg
 
-from storm.application import CREATE_TABLES
 from storm.verdict import Finding, Verdict
 
 # Seconds after which a statement, a program or a wait counts as stuck.
 TIMEOUT = 40
 
-CRASH = re.compile(r"terminated by (signal|exception)|PANIC|TRAP|panicked")
+# The database of which most sites are copies. It has the extension.
+TEMPLATE = "prepared"
 
 # The role app owns the tables, peer dials in, and reader may read whatever row security lets it.
 PREPARE_SERVER = """
 CREATE ROLE app LOGIN; CREATE ROLE peer LOGIN; CREATE ROLE reader IN ROLE pg_read_all_data;
 GRANT SET ON PARAMETER session_replication_role TO app;
 CREATE TABLE audit (key text)"""
-PREPARE_TEMPLATE = f"""
-CREATE EXTENSION gundb; SELECT gundb.grant_admin('app');
-GRANT CREATE ON SCHEMA public TO app; CREATE SCHEMA twin AUTHORIZATION app;
-SET ROLE app; {CREATE_TABLES}; SET search_path = twin; {CREATE_TABLES}"""
+LEFT_BY_LIFE = f"""
+SELECT format('DROP DATABASE %I WITH (FORCE)', datname) FROM pg_database
+ WHERE NOT datistemplate AND datname NOT IN ('postgres', '{TEMPLATE}')
+ UNION ALL
+SELECT format('DROP ROLE %I', rolname) FROM pg_roles WHERE starts_with(rolname, 'gundb_') ORDER BY 1"""
 
 
 class Session:
@@ -67,16 +67,17 @@ class Session:
 
 
 class Server:
-    def __init__(self, directory: Path, version: int) -> None:
+    def __init__(self, directory: Path, version: int, template: str) -> None:
+        """`template` is the SQL that fills the template database."""
         self.directory, self.version = directory, version
         self.port = int((directory / "port").read_text())
         self.log_position = 0
         self.session = Session(self.port, "postgres", "postgres")
         self.session.ask(PREPARE_SERVER)
-        self.session.ask("CREATE DATABASE shop")
-        template = Session(self.port, "shop", "postgres")
-        template.ask(PREPARE_TEMPLATE)
-        template.close()
+        self.session.ask(f"CREATE DATABASE {TEMPLATE}")
+        session = Session(self.port, TEMPLATE, "postgres")
+        session.ask(f"CREATE EXTENSION gundb; {template}")
+        session.close()
 
     def set_self_check(self, is_frequent: bool) -> None:
         """Lets workers make the self-check each second, or as seldom as by default."""
@@ -102,15 +103,15 @@ class Server:
         self.log_position += len(text)
         return text.decode(errors="replace").splitlines()
 
-    def clear(self, databases: Sequence[str]) -> None:
-        """Drops databases, as soon as the server has recovered if it has crashed."""
+    def clear(self) -> None:
+        """Drops the databases and roles of a life, as soon as the server has recovered if it has crashed."""
 
         def is_cleared() -> bool:
             try:
                 if self.session.connection.closed:
                     self.session = Session(self.port, "postgres", "postgres")
-                for database in databases:
-                    self.drop_database(database)
+                for statement in self.session.ask(LEFT_BY_LIFE):
+                    self.session.ask(statement)
             except psycopg.OperationalError:
                 return False
             return True

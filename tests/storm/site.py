@@ -1,5 +1,6 @@
 """A site: a database with the tracked tables in the schema public, and their untracked twins in the schema twin."""
 
+from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
@@ -7,7 +8,9 @@ import psycopg
 
 from storm.application import COLUMNS, FIRST_KEYS, KEYS, SERIAL_TABLES, Columns
 from storm.migrations import Migration, script
-from storm.server import Server, Session
+from storm.server import TEMPLATE, Server, Session
+
+SITES = ("a", "b", "c")
 
 # The SQLSTATE of a change of type that would give rows other values than their events have.
 COMPUTES = "GD001"
@@ -27,15 +30,10 @@ class Dump:
 class Record:
     """The things that all sites of a life have done."""
 
-    story: list[str] = field(default_factory=list)
+    story: list[str]
+    counts: Counter[str]
     # Pairs of a table and a key from its sequence.
     keys: set[tuple[str, str]] = field(default_factory=lambda: set(FIRST_KEYS))
-    transactions: int = 0
-    commits: int = 0
-    # Transactions during which the worker gave an order to forget.
-    overtaken: int = 0
-    cuts: int = 0
-    dropped: int = 0
 
 
 class Site:
@@ -45,7 +43,7 @@ class Site:
         self.stage, self.columns = (dump.stage, dump.columns) if dump else (0, COLUMNS)
         # After a dump was loaded, transactions may have to be run again.
         self.is_loaded = dump is not None
-        server.create_database(name, "template0" if dump else "shop")
+        server.create_database(name, "template0" if dump else TEMPLATE)
         if dump:
             server.client("psql", name, "--no-psqlrc", "--quiet", "--set=ON_ERROR_STOP=1", text=dump.sql)
         self.app = Session(server.port, name, "app", self.note)

@@ -8,7 +8,7 @@ class Verdict(Enum):
 
     SILENT_DIFFERENCE = "difference beside a green health"
     FALSE_ALARM = "false alarm"
-    ERROR = "error that the untracked twin did not have"
+    ERROR = "statement or command that failed unexpectedly"
     OTHER_RESULT = "transaction with another result than its twin"
     KEY_TWICE = "key that sequences gave out twice"
     LEAK = "history that shows what row security hides"
@@ -16,6 +16,7 @@ class Verdict(Enum):
     CUT_CHANGED_ROW = "row that a cut changed"
     STUCK = "wait that did not end"
     CRASH = "crash in a server's log"
+    EXCEPTION = "exception in the storm's own code"
     REPORTED_DIFFERENCE = "difference that health reports"
 
 

@@ -7,7 +7,7 @@ from uuid import UUID
 
 from storm.holdings import Dot, Unread, held, whole_lanes
 from storm.judge import SELF_CHECK
-from storm.server import Server, Session, wait_until
+from storm.server import TEMPLATE, Server, Session, wait_until
 
 # The table of each stream.
 STREAMS = {"visits": "visits", "prices": "prices", "patient": "tracked.patient"}
@@ -25,7 +25,6 @@ DOSES_VERSIONS = (
 )
 
 PREPARE_TEMPLATE = """
-CREATE EXTENSION gundb;
 CREATE TABLE patient (number text PRIMARY KEY, name text);
 CREATE TABLE handled (consumer text, id uuid, key text, name text);
 
@@ -106,7 +105,7 @@ class Database:
     def __init__(self, name: str, server: Server, tell: Callable[[str], None]) -> None:
         self.name, self.server, self.tell = name, server, tell
         self.backup: Backup | None = None
-        server.create_database(name, "fleet")
+        server.create_database(name, TEMPLATE)
         self.connect()
         self.note(f"-- is on PostgreSQL {server.version}")
         self.session.ask("SELECT gundb.set_site_name(%s), gundb.create_stream('visits')", name)

@@ -1,5 +1,6 @@
 """The steps of a life. A step names an action; its dice choose among the members and persons that exist by then."""
 
+from collections.abc import Set
 from dataclasses import dataclass
 
 from storm.dice import Dice
@@ -58,7 +59,7 @@ def with_retention(steps: tuple[Step, ...], dice: Dice) -> tuple[Step, ...]:
     return steps
 
 
-def draw_life(seed: int, only: set[str] | None, without: set[str]) -> Life:
+def draw_life(seed: int, only: Set[str] | None, without: Set[str]) -> Life:
     dice = Dice(f"fleet {seed}")
     chosen = {action for action in OCCASIONAL if dice.chance(action, 67)} if only is None else only
     weights = USUAL | {action: weight for action, weight in OCCASIONAL.items() if action in chosen - without}

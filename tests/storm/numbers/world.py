@@ -5,18 +5,18 @@ The judge knows only which acts a site has done, and whose bundles it has import
 
 import json
 from collections import Counter
-from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import Enum
 from itertools import combinations
+from pathlib import Path
 
 import psycopg
 
 from storm.dice import Dice
-from storm.lives import NAMES
-from storm.server import Server, holds_within, wait_until
-from storm.site import Dump, Record, Site
+from storm.server import holds_within, wait_until
+from storm.site import SITES, Dump, Site
 from storm.verdict import Finding, Verdict
+from storm.world import Equipment, Options, WorldOfSites
 
 STEPS = 30
 TICKETS = 3
@@ -56,10 +56,18 @@ class Act:
     ticket: int | None
 
 
-class World:
-    def __init__(self, seed: int, servers: Mapping[int, Server]) -> None:
-        self.dice, self.servers, self.record = Dice(f"numbers {seed}"), servers, Record()
-        self.sites: dict[str, Site] = {}
+class NumbersWorld(WorldOfSites[Dice]):
+    """Random lives of sites with interleaved keys, series, homes and overlaps. Fails if any life has a fault."""
+
+    verdicts = (*Fault, Verdict.FALSE_ALARM, Verdict.SILENT_DIFFERENCE)
+
+    @staticmethod
+    def draw(seed: int, options: Options) -> Dice:
+        return Dice(f"numbers {seed}")
+
+    def __init__(self, life: Dice, equipment: Equipment, directory: Path) -> None:
+        super().__init__(life, equipment, directory)
+        self.dice = life
         self.acts: list[Act] = []
         self.known: dict[str, set[int]] = {}
         self.remainders = self.dice.pick("sites", [2, 3, 8])
@@ -67,7 +75,6 @@ class World:
         self.backup: tuple[Dump, str, set[int]] | None = None
         # The acts that each closing of overlaps had seen.
         self.closings: list[set[int]] = []
-        self.planted = 0
 
     def run(self) -> None:
         self.begin()
@@ -79,7 +86,7 @@ class World:
             steps.insert(self.dice.below("join", STEPS), ("join", self.dice.part("c")))
         self.join(self.sites["a"], self.dice.part("b"))
         for action, dice in steps:
-            names = NAMES[:2] if action in ("back_up", "restore") else list(self.sites)
+            names = SITES[:2] if action in ("back_up", "restore") else list(self.sites)
             getattr(self, action)(self.sites[dice.pick("site", names)], dice)
         self.judge()
 
@@ -113,7 +120,7 @@ class World:
             # A restored site gets its own back first, as the manual says.
             self.take(first, self.sites["b"])
         dump = first.dump("--schema-only", "--no-toast-compression") if is_dumped else self.empty()
-        site = self.create(NAMES[len(self.sites)], dump)
+        site = self.create(SITES[len(self.sites)], dump)
         self.take(site, first)
         site.app.run("SELECT gundb.track_schema('app', begins => false)")
 
@@ -154,7 +161,7 @@ class World:
             [numbers] = site.app.run(sql)
         key, book, no, receipt = json.loads(numbers)
         act = Act(site.name, frozenset(self.known[site.name]), key, book, no, receipt, ticket)
-        in_turn = NAMES[: self.remainders] if self.is_interleaved else ()
+        in_turn = SITES[: self.remainders] if self.is_interleaved else ()
         had = [self.acts[at].key for at in act.knew if self.acts[at].site in in_turn]
         if site.name in in_turn and act.key <= max(had, default=0):
             raise Finding(Fault.OUT_OF_ORDER, f"{site.name} drew {act.key} after {max(had)}")
@@ -200,6 +207,7 @@ class World:
         site = self.sites[lost.name] = Site(lost.name, lost.server, self.record, dump)
         site.admin.ask("SELECT gundb.join(%s)", code)
         site.admin.ask("SELECT gundb.take_over()")
+        self.counts["restores"] += 1
 
     def judge(self) -> None:
         first, *others = self.sites.values()
@@ -215,7 +223,7 @@ class World:
             if one.ticket is not None and one.ticket == other.ticket and at not in other.knew
         ]
         planted = {ticket for both, ticket in pairs if not any(both <= seen for seen in self.closings)}
-        self.planted = len(planted)
+        self.counts.update({"documents": len(self.acts), "rows with overlaps": len(planted)})
         for site in self.sites.values():
             self.judge_site(site, planted, repeats)
         digests = 'SELECT gundb.view_digest("table") FROM gundb.tracked_table ORDER BY stream'

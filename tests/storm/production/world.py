@@ -1,6 +1,8 @@
 """The steps of a life. The oracles are lists that are kept outside the servers, and PostgreSQL's own queries."""
 
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from enum import Enum
 from pathlib import Path
 from typing import Any
@@ -10,10 +12,11 @@ import psycopg
 
 from storm.dice import Dice
 from storm.line import Line
-from storm.production.life import DEFAULT_PRIVILEGES, Life
+from storm.production.life import DEFAULT_PRIVILEGES, Life, draw_life
 from storm.production.machines import BRANCH, HUB, POOL, STANDBY, Machines
 from storm.server import TIMEOUT, holds_within, run_program, wait_until
 from storm.verdict import Finding
+from storm.world import Equipment, Options, World
 
 
 class Fault(Enum):
@@ -75,13 +78,20 @@ def has_whole(site: psycopg.Connection[Any], condition: str, rows: int) -> bool:
     return bool(count)
 
 
-class World:
-    def __init__(self, life: Life, machines: Machines, program: Path) -> None:
-        self.life = life
-        self.machines = machines
-        self.program = program
-        self.line = Line(machines.directory / f".s.PGSQL.{HUB}", life.line_limit)
-        self.story: list[str] = []
+class ProductionWorld(World[Life]):
+    """Random lives of a hub with a standby, a pool, rewrites and odd settings. Fails if any life has a fault."""
+
+    supported = ("shrink",)
+    verdicts = tuple(Fault)
+
+    @staticmethod
+    def draw(seed: int, options: Options) -> Life:
+        return draw_life(seed)
+
+    def __init__(self, life: Life, equipment: Equipment, directory: Path) -> None:
+        super().__init__(life, equipment, directory)
+        self.machines = Machines(equipment.home / str(life.version), directory)
+        self.line = Line(directory / f".s.PGSQL.{HUB}", life.line_limit)
         self.has_standby = life.has_standby
         # Ids of all sales, of those of the branch, and of those that the hub has promised to keep.
         self.written: set[UUID] = set()
@@ -92,6 +102,7 @@ class World:
         self.begin()
         for action, dice in self.life.steps:
             self.story.append(action)
+            self.counts[action] += 1
             getattr(self, action)(dice)
         self.end_outage()
         self.sync()
@@ -104,12 +115,16 @@ class World:
         unknown = "SELECT message FROM gundb.health WHERE status = 'UNKNOWN' AND message LIKE 'Cannot be checked%'"
         wait_until(lambda: not ask(self.hub, unknown), "all checks of health run")
 
-    def waiting(self) -> list[str]:
-        """Returns the events that wait at the hub, with the reasons, if it answers."""
-        try:
-            return ask(self.machines.connect(HUB), "SELECT p::text FROM gundb.pending p LIMIT 3")
-        except psycopg.Error:
-            return []
+    def explain(self) -> Iterator[str]:
+        yield f"-- in {replace(self.life, steps=())}"
+        yield from ask(self.machines.connect(HUB), "SELECT p::text FROM gundb.pending p LIMIT 3")
+
+    def end(self) -> list[str]:
+        self.line.close()
+        log = self.machines.end()
+        self.story += log[-15:]
+        self.counts["confirmed events"] = len(self.confirmed)
+        return log
 
     def begin(self) -> None:
         machines = self.machines
@@ -317,6 +332,7 @@ class World:
         """Runs the program gundb with the application's URL."""
         url = self.machines.url(POOL if self.life.has_pool else HUB, "app")
         before = ask(self.app, SETTINGS)
-        run_program([str(self.program), "--store", url, *dice.pick("command", [["read", "sales"], ["stream", "list"]])])
+        command = dice.pick("command", [["read", "sales"], ["stream", "list"]])
+        run_program([str(self.equipment.program), "--store", url, *command])
         if left := set(ask(self.app, SETTINGS)).difference(before):
             raise Finding(Fault.LEFT_SETTING, ", ".join(left))

@@ -8,8 +8,6 @@ If GUNDB_RELAY names the program of a release, some lives have an edge node of t
 import json
 import os
 import tempfile
-from collections import Counter
-from collections.abc import Mapping
 from enum import Enum
 from pathlib import Path
 
@@ -17,10 +15,11 @@ import psycopg
 
 from storm.dice import Dice
 from storm.holdings import EVENTS_PER_ROW, SHORT, last_cut, write_for_cut
-from storm.server import TIMEOUT, Server, holds_within, run_program, wait_until
-from storm.site import Dump, Record, Site
+from storm.server import TIMEOUT, holds_within, run_program, wait_until
+from storm.site import Dump, Site
 from storm.steps.statements import OWN
 from storm.verdict import Finding, Verdict
+from storm.world import Equipment, Options, WorldOfSites
 
 STEPS = 45
 SCOPES = ("north", "south", "mall", "office")
@@ -62,24 +61,30 @@ class Fault(Enum):
     NUMBER_TWICE = "number that a series has given twice"
 
 
-class World:
-    def __init__(self, seed: int, servers: Mapping[int, Server], program: Path) -> None:
-        self.dice, self.servers, self.record = Dice(f"scopes {seed}"), servers, Record()
-        self.sites: dict[str, Site] = {}
+class ScopesWorld(WorldOfSites[Dice]):
+    """Random lives of a hub and two shops that have only their own rows. Fails if any life has a fault."""
+
+    verdicts = (*Fault, Verdict.FALSE_ALARM, Verdict.SILENT_DIFFERENCE, Verdict.REPORTED_DIFFERENCE)
+
+    @staticmethod
+    def draw(seed: int, options: Options) -> Dice:
+        return Dice(f"scopes {seed}")
+
+    def __init__(self, life: Dice, equipment: Equipment, directory: Path) -> None:
+        super().__init__(life, equipment, directory)
+        self.dice = life
         self.grants = {"a": set(SCOPES), "b": {"north", "mall"}, "c": {"south", "mall"}}
         self.last_key = 0
         # The totals of the sales that were only added to.
         self.totals: dict[int, int] = {}
         self.backup: tuple[Dump, str] | None = None
-        self.done: Counter[str] = Counter()
-        self.program, self.follows = program, self.dice.chance("follow", 25)
+        self.follows = self.dice.chance("follow", 25)
         # The sites that have had the tables without scopes.
         self.earlier = self.dice.pick("earlier", ["", "", "ab", "abc"])
         self.numbers: set[tuple[str, str]] = set()
         # A relay that never acknowledges would hold up a cut.
         is_relayed = self.dice.chance("relay", 15) and not self.dice.chance("cut", 15)
         self.relay = os.environ.get("GUNDB_RELAY", "") if is_relayed else ""
-        self.relays = tempfile.TemporaryDirectory(dir=servers[15].directory)
 
     def run(self) -> None:
         for name in self.earlier or self.grants:
@@ -96,7 +101,7 @@ class World:
             steps.insert(self.dice.below("backup", 30), ("back_up", self.dice))
         for action, dice in steps:
             names = "b" if action in ("back_up", "restore") else list(self.sites)[action == "carry" :]
-            self.done[action] += 1
+            self.counts[action] += 1
             getattr(self, action)(self.sites[dice.pick("site", names)], dice)
         self.judge()
 
@@ -113,7 +118,8 @@ class World:
                 f"INSERT INTO app.till SELECT unnest(ARRAY{list(SCOPES)}); {SHARE if self.earlier else DIVIDE}"
             )
             if self.follows:
-                run_program([str(self.program), "--store", site.url().replace("peer@", "app@"), "schema", "publish"])
+                store = site.url().replace("peer@", "app@")
+                run_program([str(self.equipment.program), "--store", store, "schema", "publish"])
             return
         self.take(site, self.sites["a"])
         if self.follows:
@@ -162,8 +168,8 @@ class World:
 
     def relayed(self, shop: str, source: Site, streams: list[str], since: str) -> list[bytes]:
         """Gives a shop's relay the new events of a site, and returns the relay's own bundles."""
-        self.done["relay"] += 1
-        store, stick = Path(self.relays.name, shop), Path(tempfile.mkdtemp(dir=self.relays.name))
+        self.counts["relay"] += 1
+        store, stick = self.directory / shop, Path(tempfile.mkdtemp(dir=self.directory))
         relay = [self.relay, "--store", str(store)]
         if not store.exists():
             run_program([*relay, "init", "--name", f"relay-{shop}"])
@@ -252,7 +258,7 @@ class World:
 
     def number(self, site: Site, dice: Dice) -> None:
         scope = self.scope(site, dice)
-        if site.name == "b" and self.done["restore"]:
+        if site.name == "b" and self.counts["restore"]:
             return
         for number in site.app.run(f"UPDATE app.till SET last = last + 1 WHERE shop = '{scope}' RETURNING last"):
             if (scope, number) in self.numbers:
@@ -261,8 +267,8 @@ class World:
 
     def migrate(self, _: Site, dice: Dice) -> None:
         if self.follows:
-            self.done["step"] += 1
-            table, step = dice.pick("table", ["sale", "item", "tax"]), self.done["step"]
+            self.counts["step"] += 1
+            table, step = dice.pick("table", ["sale", "item", "tax"]), self.counts["step"]
             self.sites["a"].app.run(f"SELECT gundb.migrate('ALTER TABLE app.{table} ADD c{step} int DEFAULT {step}')")
 
     def cut(self, *_: object) -> None:
@@ -290,14 +296,14 @@ class World:
             self.write(site, f"SELECT gundb.forget_all('{key}', '{{app.sale}}')")
 
     def revert(self, site: Site, dice: Dice) -> None:
-        for key in [] if self.done["cut"] else self.sale(site, dice, is_judged=False):
+        for key in [] if self.counts["cut"] else self.sale(site, dice, is_judged=False):
             for scope in site.app.ask(SCOPE_OF.format(key)):
                 stream, prefix = (f"scope/{scope}", "app.sale/") if self.has_scopes(site) else ("app.sale", "")
                 updates = f"""tracked."{stream}" WHERE key = '{prefix}{key}' AND type = 'Updated'"""
                 try:
                     self.write(site, f"SELECT gundb.revert('{stream}', ARRAY[id]) FROM {updates} LIMIT 1")
                 except psycopg.errors.ObjectNotInPrerequisiteState as refusal:
-                    if self.done["revert"] == 1 or "is already reverted" not in str(refusal):
+                    if self.counts["revert"] == 1 or "is already reverted" not in str(refusal):
                         raise
 
     def grant(self, site: Site, dice: Dice) -> None:

@@ -4,8 +4,7 @@ All change their own partitions, give rows the same unique value, forget rows, a
 Each script notes its number in a local table. A recorded step fails if it runs twice, and shows in the schema.
 """
 
-from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from contextlib import contextmanager
 from enum import Enum
 from pathlib import Path
@@ -16,11 +15,11 @@ from storm import partitions
 from storm.application import MONTHS
 from storm.dice import Dice
 from storm.holdings import EVENTS_PER_ROW, SHORT, last_cut, write_for_cut
-from storm.lives import NAMES
-from storm.server import TIMEOUT, Server, holds_within, run_program, wait_until
-from storm.site import Dump, Record, Site
+from storm.server import TIMEOUT, holds_within, run_program, wait_until
+from storm.site import SITES, Dump, Site
 from storm.steps import statements
 from storm.verdict import Finding, Verdict
+from storm.world import Equipment, Options, WorldOfSites
 
 ACTS = 20
 ACTIONS = {"write": 10, "migrate": 6, "carry": 6, "kill": 1, "hold": 1, "repartition": 4, "forget": 1}
@@ -32,18 +31,25 @@ class Fault(Enum):
     UNFORGOTTEN = "forgotten row that is still in a history"
 
 
-class World:
-    def __init__(self, seed: int, servers: Mapping[int, Server], program: Path) -> None:
-        self.dice, self.servers, self.program, self.record = Dice(f"steps {seed}"), servers, program, Record()
-        self.sites: dict[str, Site] = {}
-        self.counts: Counter[str] = Counter()
+class StepsWorld(WorldOfSites[Dice]):
+    """Random lives of sites that follow a schema, with kills and restores. Fails if any life has a fault."""
+
+    verdicts = (*Fault, Verdict.FALSE_ALARM, Verdict.SILENT_DIFFERENCE)
+
+    @staticmethod
+    def draw(seed: int, options: Options) -> Dice:
+        return Dice(f"steps {seed}")
+
+    def __init__(self, life: Dice, equipment: Equipment, directory: Path) -> None:
+        super().__init__(life, equipment, directory)
+        self.dice = life
         self.scripts: list[int] = []
         # The step that each site's dump showed.
         self.starts = {"a": 0}
         self.backup: tuple[Dump, str] | None = None
         self.sold = 0
         self.forgotten: set[int] = set()
-        self.restored = self.dice.pick("site", NAMES[:2]) if self.dice.chance("restore", 50) else None
+        self.restored = self.dice.pick("site", SITES[:2]) if self.dice.chance("restore", 50) else None
         # Only PostgreSQL 15 has it.
         self.has_partman = self.dice.chance("pg_partman", 30)
 
@@ -66,7 +72,7 @@ class World:
             acts.insert(self.dice.below("join", ACTS), ("join", self.dice.part("c")))
         self.join(self.sites["a"], self.dice)
         for action, dice in acts:
-            names = NAMES[:2] if action in ("back_up", "restore") else list(self.sites)
+            names = SITES[:2] if action in ("back_up", "restore") else list(self.sites)
             getattr(self, action)(self.sites[dice.pick("site", names)], dice)
         self.judge()
 
@@ -79,10 +85,11 @@ class World:
         return site
 
     def join(self, _: Site, dice: Dice) -> None:
-        author, site = self.sites["a"], self.create(NAMES[len(self.sites)])
+        author, site = self.sites["a"], self.create(SITES[len(self.sites)])
         self.starts[site.name] = 0
         if site.name == "b" or dice.chance("new dump", 50):
-            run_program([str(self.program), "--store", author.url().replace("peer@", "app@"), "schema", "publish"])
+            store = author.url().replace("peer@", "app@")
+            run_program([str(self.equipment.program), "--store", store, "schema", "publish"])
             self.starts[site.name] = self.counts["steps"]
         self.take(site, author)
         self.settle(site)

@@ -11,9 +11,9 @@ from storm import migrations
 from storm.application import TABLES
 from storm.dice import Dice
 from storm.migrations import Migration
+from storm.site import SITES
 from storm.writes import Statement, draw_transaction
 
-SITES = ("a", "b", "c")
 STEPS = 40
 MIGRATIONS = 4
 

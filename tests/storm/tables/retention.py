@@ -154,7 +154,7 @@ class Retention:
                     lost &= {dot for one in self.sites.values() for dot in held(one.admin, history, needed)}
                 if lost:
                     raise Finding(Verdict.LOST_EVENT, f"{site.name}: {history} lacks {describe(lost)}")
-        first.record.cuts, first.record.dropped = count_cuts(first.admin), dropped
+        first.record.counts.update({"cuts": count_cuts(first.admin), "dropped events": dropped})
 
 
 def await_history(site: Site) -> None:

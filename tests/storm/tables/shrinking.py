@@ -1,45 +1,13 @@
-"""Shortens a failing life, by leaving out whatever its fault does not need."""
+"""The ways to shorten a life of tables, beside leaving out steps."""
 
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import replace
-from functools import partial
-from typing import TypeVar
 
 from storm.application import TABLES
-from storm.tables.life import SITES, Life
+from storm.shrinking import FEWER_STEPS, Pass
+from storm.site import SITES
+from storm.tables.life import Life
 from storm.writes import Statement
-
-T = TypeVar("T")
-
-
-def shrink(life: Life, still_fails: Callable[[Life], bool], seconds: float) -> None:
-    """Offers ever shorter lives to `still_fails`, for at most that time. The boldest cuts come first."""
-    deadline = time.monotonic() + seconds
-    eights, fours, twos, ones = (partial(without_steps, count) for count in (8, 4, 2, 1))
-    passes: list[Callable[[Life], Iterator[Life]]] = [without_kinds, without_migrations, eights, fours, twos, ones]
-    passes += [without_statements, plainer, without_migrations, ones]
-    tried = {life}
-    for shorter in passes:
-        # After a success the pass goes on at the same place, of the shorter life.
-        place = 0
-        while place < len(candidates := list(shorter(life))) and time.monotonic() < deadline:
-            candidate = candidates[place]
-            if candidate not in tried and still_fails(candidate):
-                life = candidate
-            else:
-                place += 1
-            tried.add(candidate)
-
-
-def shrink_steps(steps: tuple[T, ...], still_fails: Callable[[tuple[T, ...]], bool], seconds: float) -> None:
-    """Does the same for a life of any kind, of which only steps can be left out."""
-    deadline = time.monotonic() + seconds
-    for count in (8, 4, 2, 1):
-        for end in range(len(steps), 0, -count):
-            shorter = steps[: max(end - count, 0)] + steps[end:]
-            if time.monotonic() < deadline and still_fails(shorter):
-                steps = shorter
 
 
 def without_kinds(life: Life) -> Iterator[Life]:
@@ -58,11 +26,6 @@ def apart_from(table: str, statements: tuple[Statement, ...]) -> tuple[Statement
     return tuple(statement for statement in statements if statement.table != table)
 
 
-def without_steps(count: int, life: Life) -> Iterator[Life]:
-    for end in range(len(life.steps), 0, -count):
-        yield replace(life, steps=life.steps[: max(end - count, 0)] + life.steps[end:])
-
-
 def without_migrations(life: Life) -> Iterator[Life]:
     for migration in reversed(life.migrations):
         yield replace(life, migrations=tuple(other for other in life.migrations if other != migration))
@@ -78,3 +41,8 @@ def without_statements(life: Life) -> Iterator[Life]:
 def plainer(life: Life) -> Iterator[Life]:
     yield replace(life, on_18=frozenset())
     yield replace(life, is_owner_superuser=True)
+
+
+# The boldest cuts come first.
+PASSES: list[Pass[Life]] = [without_kinds, without_migrations, *FEWER_STEPS]
+PASSES += [without_statements, plainer, without_migrations, FEWER_STEPS[-1]]

@@ -55,8 +55,8 @@ def transact(site: Site, statements: Sequence[Statement], arrive: Callable[[], N
         return not (failure and failure.sqlstate == RUN_AGAIN and site.is_loaded)
 
     wait_until(is_final, "a site from a dump takes writes")
-    site.record.transactions += 1
-    site.record.commits += failure is None
+    site.record.counts["transactions"] += 1
+    site.record.counts["commits"] += failure is None
     allowed = [*ORDINARY]
     allowed += [RUN_AGAIN] if "repeatable_read" in kinds else []
     allowed += [REVERTED_ALREADY] if "revert" in kinds else []
@@ -68,7 +68,7 @@ def transact(site: Site, statements: Sequence[Statement], arrive: Callable[[], N
         if site.admin.ask(ORDERS) == orders:
             compare(site, failure, rows, attempt(site, "twin", statements, arrive))
         else:
-            site.record.overtaken += 1
+            site.record.counts["transactions overtaken by an order to forget"] += 1
     if wrong := {key: problem for key, problem in site.check_view(checked).items() if key not in listed}:
         lines = [f"{site.name}: after the transaction, check_view: {key}: {wrong[key]}" for key in wrong]
         raise Finding(Verdict.SILENT_DIFFERENCE, "\n".join(lines))

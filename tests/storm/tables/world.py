@@ -4,25 +4,32 @@ Where gundb refuses something by design, the step does what the refusal tells a 
 take, because it has not joined, is left out.
 """
 
-from collections.abc import Mapping
-from dataclasses import dataclass, field
+import math
+from collections.abc import Iterable, Sequence
+from enum import Enum
 from pathlib import Path
-from tempfile import TemporaryDirectory
 
 import psycopg
 
 from storm import application, partitions
-from storm.application import TABLES
+from storm.application import CREATE_TABLES, TABLES
 from storm.dice import Dice
 from storm.edge import Edge
 from storm.judge import await_repeated_orders, exchange_all, judge
-from storm.server import CRASH, Server, wait_until
-from storm.site import Dump, Record, Site
-from storm.tables.life import SITES, Life, Step
+from storm.server import Server, wait_until
+from storm.site import Dump, Site
+from storm.tables.life import FEATURES, Life, Step, draw_features, draw_life, used_features
 from storm.tables.retention import Retention
+from storm.tables.shrinking import PASSES
 from storm.tables.transactions import transact
-from storm.verdict import Finding, Verdict
+from storm.verdict import Verdict
+from storm.world import Equipment, Options, WorldOfSites
 
+REPORTED_PERCENT_MAX = 2
+
+PREPARE_TEMPLATE = f"""
+SELECT gundb.grant_admin('app'); GRANT CREATE ON SCHEMA public TO app; CREATE SCHEMA twin AUTHORIZATION app;
+SET ROLE app; {CREATE_TABLES}; SET search_path = twin; {CREATE_TABLES}"""
 JOIN = "SELECT " + ", ".join(f"gundb.track_table('{table}')" for table in TABLES)
 # The SQLSTATE for a joining table with a column that other sites may have under another name.
 MAY_BE_RENAMED = "55000"
@@ -30,46 +37,33 @@ HAS_JOINED = f"SELECT 1 FROM gundb.tracked_table HAVING count(begun_at) = {len(T
 HAS_KEYS = f"{HAS_JOINED} AND NOT EXISTS (SELECT FROM gundb.key_block WHERE first_key = 0)"
 
 
-@dataclass(frozen=True)
-class Equipment:
-    """Everything that a life runs on."""
+class TablesWorld(WorldOfSites[Life]):
+    """Random lives of an application with tracked tables.
 
-    servers: Mapping[int, Server]
-    # The program gundb.
-    program: Path
-    # Seconds that workers get at the end of a life for what they do by themselves.
-    patience: float
+    Fails if any life has a fault, or if more than 2 % of them, rounded up, end with a difference that health reports.
+    """
 
+    supported = ("only", "without", "retention", "shrink", "patience")
+    features = FEATURES
+    verdicts = tuple(Verdict)
+    template = PREPARE_TEMPLATE
+    shrinking = PASSES
 
-@dataclass
-class Outcome:
-    finding: Finding | None = None
-    record: Record = field(default_factory=Record)
+    @staticmethod
+    def draw(seed: int, options: Options) -> Life:
+        return draw_life(seed, (draw_features(seed) if options.only is None else options.only) - options.without)
 
-    def is_like(self, other: "Outcome") -> bool:
-        mine, theirs = self.finding, other.finding
-        return bool(mine and theirs and (mine.verdict, mine.cause) == (theirs.verdict, theirs.cause))
+    @staticmethod
+    def passes(found: Sequence[Enum], lives: int, options: Options) -> bool:
+        reported = found.count(Verdict.REPORTED_DIFFERENCE)
+        return reported == len(found) and reported <= math.ceil(lives * REPORTED_PERCENT_MAX / 100)
 
+    @staticmethod
+    def unused_features(lives: Iterable[Life]) -> set[str]:
+        return set(FEATURES).difference(*map(used_features, lives))
 
-def live(life: Life, equipment: Equipment) -> Outcome:
-    """Lives a life in new databases, and drops them."""
-    with TemporaryDirectory(prefix="gundb-storm-") as directory:
-        world = World(life, equipment, Path(directory))
-        try:
-            world.run()
-        except Finding as finding:
-            world.outcome.finding = finding
-        except psycopg.Error as error:
-            world.outcome.finding = Finding(Verdict.ERROR, f"{error.sqlstate}: {error}", error.sqlstate or "")
-        world.end()
-    return world.outcome
-
-
-class World:
     def __init__(self, life: Life, equipment: Equipment, directory: Path) -> None:
-        self.life, self.equipment, self.directory = life, equipment, directory
-        self.outcome = Outcome()
-        self.sites: dict[str, Site] = {}
+        super().__init__(life, equipment, directory)
         # Pairs of a site and the peer that it dials.
         self.links: set[tuple[str, str]] = set()
         # A dump of a site, with its recovery code.
@@ -78,7 +72,7 @@ class World:
         self.retention = Retention(self.sites)
 
     def run(self) -> None:
-        for server in self.equipment.servers.values():
+        for server in self.servers.values():
             server.session.ask(f"ALTER ROLE app {'SUPERUSER' if self.life.is_owner_superuser else 'NOSUPERUSER'}")
             server.set_self_check(is_frequent=self.life.has_retention)
         first = self.create("a")
@@ -89,7 +83,7 @@ class World:
             self.take_step(step)
         for site in self.sites.values():
             site.migrate(self.life.migrations, max((one.number for one in self.life.migrations), default=0))
-        self.outcome.record.story.append("-- all sites exchange events until there are no new ones")
+        self.story.append("-- all sites exchange events until there are no new ones")
         if self.life.has_retention:
             self.retention.exchange()
             self.retention.retire_relay()
@@ -99,24 +93,15 @@ class World:
             exchange_all(list(self.sites.values()))
         for site in self.sites.values():
             partitions.show_all(site, Dice(site.name))
-        judge(list(self.sites.values()), self.equipment.patience, with_self_check=self.life.has_retention)
+        judge(list(self.sites.values()), self.equipment.options.patience, with_self_check=self.life.has_retention)
         if self.life.has_retention:
             self.retention.check()
 
-    def end(self) -> None:
-        """Drops the databases. A crash outweighs any other finding."""
-        for site in self.sites.values():
-            site.close()
-        for server in self.equipment.servers.values():
-            server.clear(SITES)
-            if crashes := [line for line in server.new_log_lines() if CRASH.search(line)]:
-                self.outcome.finding = Finding(Verdict.CRASH, "\n".join(crashes))
-
     def create(self, name: str, server: Server | None = None, dump: Dump | None = None) -> Site:
-        server = server or self.equipment.servers[18 if name in self.life.on_18 else 15]
+        server = server or self.servers[18 if name in self.life.on_18 else 15]
         owner = "a superuser" if self.life.is_owner_superuser else "no superuser"
-        self.outcome.record.story.append(f"{name}: -- is on PostgreSQL {server.version}; the tables' owner is {owner}")
-        site = self.sites[name] = Site(name, server, self.outcome.record, dump)
+        self.story.append(f"{name}: -- is on PostgreSQL {server.version}; the tables' owner is {owner}")
+        site = self.sites[name] = Site(name, server, self.record, dump)
         site.admin.ask(f"SELECT gundb.set_site_name('{name}'), gundb.grant_peer('peer', accept => 'any')")
         return site
 
@@ -223,8 +208,8 @@ class World:
     def join_by_dump(self, step: Step, source: Site) -> None:
         name = step.site
         # A dump of PostgreSQL 18 does not load into 15.
-        server = self.equipment.servers[18] if name in self.life.on_18 else source.server
-        self.outcome.record.story.append(f"{name}: -- is made from pg_dump --schema-only of {source.name}")
+        server = self.servers[18] if name in self.life.on_18 else source.server
+        self.story.append(f"{name}: -- is made from pg_dump --schema-only of {source.name}")
         site = self.create(name, server, source.dump("--schema-only"))
         carry(site, source)
         self.receive_streams(site)
@@ -269,7 +254,7 @@ class World:
         lost.close()
         lost.server.drop_database(lost.name)
         dump, code = self.backups[lost.name]
-        site = self.sites[lost.name] = Site(lost.name, lost.server, self.outcome.record, dump)
+        site = self.sites[lost.name] = Site(lost.name, lost.server, self.record, dump)
         site.admin.ask("SELECT gundb.join(%s)", code)
         site.admin.ask("SELECT gundb.take_over()")
         self.retention.note_restore(site)

@@ -1,5 +1,6 @@
 """The sites and steps of a life. A step names an action; its dice choose among the sites that exist by then."""
 
+from collections.abc import Set
 from dataclasses import dataclass
 
 from storm.dice import Dice
@@ -57,7 +58,7 @@ class Life:
         return Retention(days * DAY) if days else None
 
 
-def draw_life(seed: int, only: set[str] | None, steps: int) -> Life:
+def draw_life(seed: int, only: Set[str] | None, steps: int) -> Life:
     dice = Dice(f"years {seed}")
     chosen = {action for action in OCCASIONAL if dice.chance(action, 67)} if only is None else only
     weights = USUAL | {action: weight for action, weight in OCCASIONAL.items() if action in chosen}

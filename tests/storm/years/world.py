@@ -1,14 +1,16 @@
 """The sites of a life, and what each step does to them. The ledger looks at a site whenever it may have changed."""
 
 import time
-from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime
+from enum import Enum
+from pathlib import Path
 
 from storm.dice import Dice
-from storm.verdict import Finding
+from storm.verdict import Finding, Verdict
+from storm.world import Equipment, Options, World
 from storm.years.ledger import Breach, Ledger
-from storm.years.life import DAY, HOUR, Life, Retention
+from storm.years.life import DAY, HOUR, OCCASIONAL, STEPS, Life, Retention, draw_life
 from storm.years.oracles import INTERVAL, Oracles, admits
 from storm.years.sites import EXCHANGE_MAX, Database, Device, Member, Problem, Setup
 
@@ -20,9 +22,27 @@ def ahead_to(year: int) -> int:
     return int(datetime(year, 1, 3, tzinfo=UTC).timestamp() - time.time())
 
 
-class World:
-    def __init__(self, life: Life, setup: Setup) -> None:
-        self.life, self.setup, self.tell = life, setup, setup.tell
+class YearsWorld(World[Life]):
+    """Random lives over months of faked time. Fails if an event goes too early, or a site misjudges its state."""
+
+    supported = ("only", "steps", "plant", "shrink")
+    features = OCCASIONAL
+    verdicts = tuple(Breach)
+
+    @staticmethod
+    def draw(seed: int, options: Options) -> Life:
+        return draw_life(seed, options.only, STEPS if options.steps is None else options.steps)
+
+    @staticmethod
+    def passes(found: Sequence[Enum], lives: int, options: Options) -> bool:
+        if options.plant:
+            return any(isinstance(verdict, Breach) for verdict in found) and Verdict.EXCEPTION not in found
+        return not found
+
+    def __init__(self, life: Life, equipment: Equipment, directory: Path) -> None:
+        super().__init__(life, equipment, directory)
+        self.tell = self.story.append
+        self.setup = setup = Setup(equipment.home, directory, equipment.program, equipment.options.plant, self.tell)
         self.databases = [Database(name, setup, version) for name, version in life.versions.items()]
         self.hub = self.databases[0]
         self.sites: list[Member] = [*self.databases, *(Device(name, setup) for name in life.devices)]
@@ -32,7 +52,6 @@ class World:
         self.backups: dict[Member, dict[int, float]] = {}
         self.codes: dict[Member, str] = {}
         self.mistrusting: Device | None = None
-        self.counts = Counter[str]()
 
     def run(self) -> None:
         for site in self.sites:
@@ -49,6 +68,10 @@ class World:
             self.look(self.hub)
         self.pass_days(self.life.days_min - self.ledger.now // DAY)
         self.settle(self.life.dice)
+
+    def end(self) -> list[str]:
+        self.counts.update(days=self.ledger.now // DAY, sales=len(self.ledger.writers), drops=self.ledger.dropped)
+        return [line for site in self.databases if site.data.exists() for line in site.machines.end()]
 
     def found(self, site: Member) -> None:
         if isinstance(site, Database):
