@@ -26,6 +26,12 @@ class Dump:
     columns: Columns
 
 
+@dataclass(frozen=True)
+class Backup:
+    dump: Dump
+    recovery_code: str
+
+
 @dataclass
 class Record:
     """The things that all sites of a life have done."""
@@ -38,16 +44,19 @@ class Record:
 
 class Site:
     def __init__(self, name: str, server: Server, record: Record, dump: Dump | None = None) -> None:
-        """Creates the database, with untracked and empty tables or from a dump."""
         self.name, self.server, self.record = name, server, record
+        self.create(dump)
+
+    def create(self, dump: Dump | None) -> None:
+        """Creates the database, as a copy of the server's template or from a dump."""
         self.stage, self.columns = (dump.stage, dump.columns) if dump else (0, COLUMNS)
         # After a dump was loaded, transactions may have to be run again.
         self.is_loaded = dump is not None
-        server.create_database(name, "template0" if dump else TEMPLATE)
+        self.server.create_database(self.name, "template0" if dump else TEMPLATE)
         if dump:
-            server.client("psql", name, "--no-psqlrc", "--quiet", "--set=ON_ERROR_STOP=1", text=dump.sql)
-        self.app = Session(server.port, name, "app", self.note)
-        self.admin = Session(server.port, name, "postgres", lambda sql: self.note(f"(as postgres) {sql}"))
+            self.server.client("psql", self.name, "--no-psqlrc", "--quiet", "--set=ON_ERROR_STOP=1", text=dump.sql)
+        self.app = Session(self.server.port, self.name, "app", self.note)
+        self.admin = Session(self.server.port, self.name, "postgres", lambda sql: self.note(f"(as postgres) {sql}"))
 
     def note(self, what: str) -> None:
         if what:
@@ -63,6 +72,18 @@ class Site:
     def dump(self, *options: str) -> Dump:
         sql = self.server.client("pg_dump", self.name, "--exclude-table-data=twin.*", *options)
         return Dump(sql, self.stage, self.columns)
+
+    def back_up(self) -> Backup:
+        self.note("-- is saved by pg_dump")
+        return Backup(self.dump(), self.admin.ask("SELECT gundb.recovery_code()")[0])
+
+    def restore(self, backup: Backup) -> None:
+        self.note("-- is dropped, and restored from its dump, with its recovery code and take_over")
+        self.close()
+        self.server.drop_database(self.name)
+        self.create(backup.dump)
+        self.admin.ask("SELECT gundb.join(%s)", backup.recovery_code)
+        self.admin.ask("SELECT gundb.take_over()")
 
     def migrate(self, migrations: Sequence[Migration], stage: int) -> None:
         """Runs the migrations up to a stage. None of them fails on untracked tables."""

@@ -14,7 +14,7 @@ import psycopg
 
 from storm.dice import Dice
 from storm.server import holds_within, wait_until
-from storm.site import SITES, Dump, Site
+from storm.site import SITES, Backup, Dump, Site
 from storm.verdict import Finding, Verdict
 from storm.world import Equipment, Options, WorldOfSites
 
@@ -72,7 +72,7 @@ class NumbersWorld(WorldOfSites[Dice]):
         self.known: dict[str, set[int]] = {}
         self.remainders = self.dice.pick("sites", [2, 3, 8])
         self.is_interleaved = self.dice.chance("interleaved", 80)
-        self.backup: tuple[Dump, str, set[int]] | None = None
+        self.backup: tuple[Backup, set[int]] | None = None
         # The acts that each closing of overlaps had seen.
         self.closings: list[set[int]] = []
 
@@ -194,19 +194,13 @@ class NumbersWorld(WorldOfSites[Dice]):
         self.closings.append(set(self.known[site.name]))
 
     def back_up(self, site: Site, _: Dice) -> None:
-        site.note("-- is saved by pg_dump")
-        self.backup = (site.dump(), site.admin.ask("SELECT gundb.recovery_code()")[0], set(self.known[site.name]))
+        self.backup = (site.back_up(), set(self.known[site.name]))
 
     def restore(self, lost: Site, _: Dice) -> None:
         assert self.backup
         self.take(self.sites["b" if lost.name == "a" else "a"], lost)
-        lost.note("-- is dropped, and restored from its dump, with its recovery code and take_over")
-        lost.close()
-        lost.server.drop_database(lost.name)
-        dump, code, self.known[lost.name] = self.backup
-        site = self.sites[lost.name] = Site(lost.name, lost.server, self.record, dump)
-        site.admin.ask("SELECT gundb.join(%s)", code)
-        site.admin.ask("SELECT gundb.take_over()")
+        backup, self.known[lost.name] = self.backup
+        lost.restore(backup)
         self.counts["restores"] += 1
 
     def judge(self) -> None:

@@ -16,7 +16,7 @@ import psycopg
 from storm.dice import Dice
 from storm.holdings import EVENTS_PER_ROW, SHORT, last_cut, write_for_cut
 from storm.server import TIMEOUT, holds_within, run_program, wait_until
-from storm.site import Dump, Site
+from storm.site import Backup, Dump, Site
 from storm.steps.statements import OWN
 from storm.verdict import Finding, Verdict
 from storm.world import Equipment, Options, WorldOfSites
@@ -77,7 +77,7 @@ class ScopesWorld(WorldOfSites[Dice]):
         self.last_key = 0
         # The totals of the sales that were only added to.
         self.totals: dict[int, int] = {}
-        self.backup: tuple[Dump, str] | None = None
+        self.backup: Backup | None = None
         self.follows = self.dice.chance("follow", 25)
         # The sites that have had the tables without scopes.
         self.earlier = self.dice.pick("earlier", ["", "", "ab", "abc"])
@@ -314,19 +314,13 @@ class ScopesWorld(WorldOfSites[Dice]):
         # Orphans would fail the foreign keys of the dump.
         site.app.run("""DELETE FROM app.item WHERE sale NOT IN (SELECT id FROM app.sale);
                         DELETE FROM app.tax WHERE id NOT IN (SELECT id FROM app.item)""")
-        site.note("-- is saved by pg_dump")
-        self.backup = (site.dump(), site.admin.ask("SELECT gundb.recovery_code()")[0])
+        self.backup = site.back_up()
 
     def restore(self, lost: Site, _: Dice) -> None:
         assert self.backup
         self.take(self.sites["a"], lost)
-        lost.note("-- is dropped, and restored from its dump")
-        lost.close()
-        lost.server.drop_database(lost.name)
-        site = self.sites[lost.name] = Site(lost.name, lost.server, self.record, self.backup[0])
-        site.admin.ask("SELECT gundb.join(%s)", self.backup[1])
-        site.admin.ask("SELECT gundb.take_over()")
-        self.settle(site)
+        lost.restore(self.backup)
+        self.settle(lost)
 
     def judge(self) -> None:
         hub, *shops = self.sites.values()

@@ -16,7 +16,7 @@ from storm.application import MONTHS
 from storm.dice import Dice
 from storm.holdings import EVENTS_PER_ROW, SHORT, last_cut, write_for_cut
 from storm.server import TIMEOUT, holds_within, run_program, wait_until
-from storm.site import SITES, Dump, Site
+from storm.site import SITES, Backup, Dump, Site
 from storm.steps import statements
 from storm.verdict import Finding, Verdict
 from storm.world import Equipment, Options, WorldOfSites
@@ -46,7 +46,7 @@ class StepsWorld(WorldOfSites[Dice]):
         self.scripts: list[int] = []
         # The step that each site's dump showed.
         self.starts = {"a": 0}
-        self.backup: tuple[Dump, str] | None = None
+        self.backup: Backup | None = None
         self.sold = 0
         self.forgotten: set[int] = set()
         self.restored = self.dice.pick("site", SITES[:2]) if self.dice.chance("restore", 50) else None
@@ -191,22 +191,16 @@ class StepsWorld(WorldOfSites[Dice]):
     def back_up(self, site: Site, _: Dice) -> None:
         # pg_dump cannot run beside DDL.
         self.settle(site)
-        site.note("-- is saved by pg_dump")
-        self.backup = (site.dump(), site.admin.ask("SELECT gundb.recovery_code()")[0])
+        self.backup = site.back_up()
 
     def restore(self, lost: Site, _: Dice) -> None:
         assert self.backup
         other = self.sites["b" if lost.name == "a" else "a"]
         self.take(other, lost)
         self.settle(other)
-        lost.note("-- is dropped, and restored from its dump, with its recovery code and take_over")
-        lost.close()
-        lost.server.drop_database(lost.name)
-        site = self.sites[lost.name] = Site(lost.name, lost.server, self.record, self.backup[0])
-        site.admin.ask("SELECT gundb.join(%s)", self.backup[1])
-        site.admin.ask("SELECT gundb.take_over()")
-        self.take(site, other)
-        self.settle(site)
+        lost.restore(self.backup)
+        self.take(lost, other)
+        self.settle(lost)
         self.counts["restores"] += 1
 
     def take(self, site: Site, source: Site) -> None:

@@ -17,7 +17,7 @@ from storm.dice import Dice
 from storm.edge import Edge
 from storm.judge import await_repeated_orders, exchange_all, judge
 from storm.server import Server, wait_until
-from storm.site import Dump, Site
+from storm.site import Backup, Dump, Site
 from storm.tables.life import FEATURES, Life, Step, draw_features, draw_life, used_features
 from storm.tables.retention import Retention
 from storm.tables.shrinking import PASSES
@@ -66,8 +66,7 @@ class TablesWorld(WorldOfSites[Life]):
         super().__init__(life, equipment, directory)
         # Pairs of a site and the peer that it dials.
         self.links: set[tuple[str, str]] = set()
-        # A dump of a site, with its recovery code.
-        self.backups: dict[str, tuple[Dump, str]] = {}
+        self.backups: dict[str, Backup] = {}
         self.edge: Edge | None = None
         self.retention = Retention(self.sites)
 
@@ -116,7 +115,7 @@ class TablesWorld(WorldOfSites[Life]):
                 self.act_alone(site, step, other)
             elif other is not site:
                 self.connect(site, step.action, other)
-            self.sites[step.site].retry_pending()
+            site.retry_pending()
 
     def act_alone(self, site: Site, step: Step, other: Site) -> None:
         table, dice = step.table, step.dice
@@ -243,21 +242,13 @@ class TablesWorld(WorldOfSites[Life]):
         self.cut_off(site)
         # A dump cannot restore a foreign key that has orphans.
         if not site.admin.ask("SELECT 1 FROM gundb.orphans('line')"):
-            site.note("-- is saved by pg_dump")
-            self.backups[site.name] = (site.dump(), site.admin.ask("SELECT gundb.recovery_code()")[0])
+            self.backups[site.name] = site.back_up()
 
-    def restore(self, lost: Site) -> None:
-        if lost.name not in self.backups:
-            return
-        self.cut_off(lost)
-        lost.note("-- is dropped, and restored from its dump, with its recovery code and take_over")
-        lost.close()
-        lost.server.drop_database(lost.name)
-        dump, code = self.backups[lost.name]
-        site = self.sites[lost.name] = Site(lost.name, lost.server, self.record, dump)
-        site.admin.ask("SELECT gundb.join(%s)", code)
-        site.admin.ask("SELECT gundb.take_over()")
-        self.retention.note_restore(site)
+    def restore(self, site: Site) -> None:
+        if site.name in self.backups:
+            self.cut_off(site)
+            site.restore(self.backups[site.name])
+            self.retention.note_restore(site)
 
 
 def carry(site: Site, source: Site) -> None:
