@@ -24,6 +24,13 @@ class Dump:
     sql: str
     stage: int
     columns: Columns
+    # The database into a copy of which the SQL is loaded.
+    template: str = "template0"
+
+    @staticmethod
+    def of_script(sql: str) -> "Dump":
+        """Returns the beginning of a site that has the extension and whatever the SQL creates."""
+        return Dump(sql, 0, {}, TEMPLATE)
 
 
 @dataclass(frozen=True)
@@ -52,7 +59,7 @@ class Site:
         self.stage, self.columns = (dump.stage, dump.columns) if dump else (0, COLUMNS)
         # After a dump was loaded, transactions may have to be run again.
         self.is_loaded = dump is not None
-        self.server.create_database(self.name, "template0" if dump else TEMPLATE)
+        self.server.create_database(self.name, dump.template if dump else TEMPLATE)
         if dump:
             self.server.client("psql", self.name, "--no-psqlrc", "--quiet", "--set=ON_ERROR_STOP=1", text=dump.sql)
         self.app = Session(self.server.port, self.name, "app", self.note)

@@ -98,7 +98,7 @@ class NumbersWorld(WorldOfSites[Dice]):
         return site
 
     def empty(self) -> Dump:
-        return Dump(f"CREATE EXTENSION gundb; SELECT gundb.grant_admin('app'); BEGIN; {TABLES}; COMMIT", 0, {})
+        return Dump.of_script(f"SELECT gundb.grant_admin('app'); BEGIN; {TABLES}; COMMIT")
 
     def begin(self) -> None:
         keys = "interleaved" if self.is_interleaved else "blocks"

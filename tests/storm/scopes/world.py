@@ -26,7 +26,7 @@ SCOPES = ("north", "south", "mall", "office")
 ACTIONS = {"sell": 8, "add": 6, "extend": 4, "label": 3, "move": 5, "delete": 2, "forget": 1, "revert": 1, "carry": 14}
 ACTIONS |= {"number": 3, "migrate": 2}
 
-EMPTY = "CREATE EXTENSION gundb; SELECT gundb.grant_admin('app'); GRANT CREATE ON DATABASE {0} TO app;"
+EMPTY = "SELECT gundb.grant_admin('app'); GRANT CREATE ON DATABASE {0} TO app;"
 TABLES = """
 SET ROLE app; CREATE SCHEMA app;
 CREATE TABLE app.till (shop text PRIMARY KEY, last int NOT NULL DEFAULT 1);
@@ -107,7 +107,7 @@ class ScopesWorld(WorldOfSites[Dice]):
 
     def begin(self, name: str, dice: Dice) -> None:
         tables = TABLES + (PARTITIONS if dice.chance("partitions", 50) else "")
-        dump = Dump(EMPTY.format(name) + ("" if self.follows and name != "a" else tables), 0, {})
+        dump = Dump.of_script(EMPTY.format(name) + ("" if self.follows and name != "a" else tables))
         version = 15 if self.follows and name == "a" else dice.pick("version", [15, 18])
         site = self.sites[name] = Site(name, self.servers[version], self.record, dump)
         site.admin.ask(f"SELECT gundb.set_site_name('{name}')")

@@ -3,7 +3,7 @@
 from storm import partitions
 from storm.application import MONTHS
 
-EMPTY = "CREATE EXTENSION gundb; SELECT gundb.grant_admin('app'); GRANT ALL ON SCHEMA public TO app"
+EMPTY = "SELECT gundb.grant_admin('app'); GRANT ALL ON SCHEMA public TO app"
 TABLES = """
 CREATE TABLE item (id int PRIMARY KEY, n int NOT NULL DEFAULT 0, sold int NOT NULL DEFAULT 0, code int UNIQUE);
 CREATE TABLE tag (season date, label int, hits int NOT NULL, PRIMARY KEY (season, label)) {partitions};

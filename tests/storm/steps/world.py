@@ -78,7 +78,7 @@ class StepsWorld(WorldOfSites[Dice]):
 
     def create(self, name: str) -> Site:
         version = 15 if name == "a" or self.has_partman else self.dice.pick(name, [15, 18])
-        site = self.sites[name] = Site(name, self.servers[version], self.record, Dump(statements.EMPTY, 0, {}))
+        site = self.sites[name] = Site(name, self.servers[version], self.record, Dump.of_script(statements.EMPTY))
         site.admin.ask(f"SELECT gundb.set_site_name('{name}')")
         if self.has_partman:
             site.admin.run(f"{partitions.ADD_PARTMAN}; GRANT CREATE ON DATABASE {name} TO app")
