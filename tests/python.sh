@@ -15,9 +15,9 @@ flock 8 # two runs may start together
 "$venv/bin/python" -m pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation --no-index --force-reinstall "./$package"
 exec 8>&-
 
-"$venv/bin/ruff" check --no-cache "$package" tests/console tests/storm tests/load tests/two_sites tests/manual.py benches/{console,retention}.py
-"$venv/bin/ruff" format --no-cache --check --quiet "$package" tests/console tests/storm tests/load tests/two_sites tests/manual.py benches/{console,retention}.py
-"$venv/bin/mypy" --config-file "$package/pyproject.toml" --cache-dir "$venv/mypy" "$package/src" "$package/tests" tests/storm tests/load tests/two_sites tests/manual.py benches/retention.py
+"$venv/bin/ruff" check --no-cache "$package" tests/console tests/storm tests/load tests/two_sites tests/manual.py tests/releases benches/{console,retention}.py
+"$venv/bin/ruff" format --no-cache --check --quiet "$package" tests/console tests/storm tests/load tests/two_sites tests/manual.py tests/releases benches/{console,retention}.py
+"$venv/bin/mypy" --config-file "$package/pyproject.toml" --cache-dir "$venv/mypy" "$package/src" "$package/tests" tests/storm tests/load tests/two_sites tests/manual.py tests/releases benches/retention.py
 
 cluster_in_memory=1
 # shellcheck source=tests/cluster.sh
