@@ -34,5 +34,9 @@ if printf '%s\n' 0.4.0 "$release" | sort --check=quiet --version-sort; then
 else
     set -- "$@" --skip rows_of_a_query --skip gains_scopes
 fi
+# Releases from 0.5.0 on have scopes, and expressions in the queries of views.
+if printf '%s\n' 0.5.0 "$release" | sort --check=quiet --version-sort; then
+    export GUNDB_PREVIOUS_HAS_SCOPES=1 GUNDB_PREVIOUS_HAS_EXPRESSIONS=1
+fi
 export GUNDB_PACKAGES=--workspace
 cargo test $GUNDB_PACKAGES --test clusters -- --ignored "$@"

@@ -343,16 +343,24 @@ async fn old_sites_show_the_same_rows_of_a_query_or_say_that_they_cannot() {
         hub.run(&format!("SELECT gundb.define_view('{name}', '{query}')")).await;
     }
     until(&hub, "SELECT count(*) = 5 FROM gundb.view").await;
-    until(&old, "SELECT count(*) = 5 AND count(view) = 2 FROM gundb.shared_views()").await;
+    let has_expressions = std::env::var_os("GUNDB_PREVIOUS_HAS_EXPRESSIONS").is_some();
+    let mut readable = vec!["of_old", "plain"];
+    if has_expressions {
+        readable.extend(["nulls", "few", "days"]);
+    }
+    until(&old, &format!("SELECT count(*) = 5 AND count(view) = {} FROM gundb.shared_views()", readable.len())).await;
     let home = tempfile::tempdir().expect("a directory");
     let store = home.path().join("device").display().to_string();
     previously(&store, &["init", "--name", "device"]);
     previously(&store, &["peer", "add", "hub", &url]);
     previously(&store, &["sync", "--once"]);
-    for name in ["of_old", "plain"] {
+    for name in readable {
         let digest = format!("SELECT gundb.view_digest('{name}')");
         assert_eq!(old.value(&digest).await, hub.value(&digest).await);
         assert_eq!(previously(&store, &["view", "digest", name]).trim(), hub.value(&digest).await);
+    }
+    if has_expressions {
+        return;
     }
     let behind = "SELECT name FROM gundb.shared_views() WHERE problem LIKE 'cannot read%' ORDER BY 1";
     assert_eq!(old.rows(behind).await.concat(), ["days", "few", "nulls"]);
@@ -382,8 +390,12 @@ async fn old_site_writes_and_relays_a_table_that_gains_scopes() {
     join(&relay, &at_hub).await;
     relay.run("CREATE ROLE north LOGIN; SELECT gundb.grant_peer('north', pull => '{*, !*/*, */north, !sale}')").await;
     hub.run(r#"SELECT gundb.track_schema(options => '{"*": {"scope": "shop"}}')"#).await;
-    until_says(&relay, PROBLEMS, "lacks \"update gundb\"").await;
-    until_says(&hub, PROBLEMS, "CRITICAL These sites see no changes").await;
+    if std::env::var_os("GUNDB_PREVIOUS_HAS_SCOPES").is_some() {
+        until(&relay, "SELECT count(*) = 2 FROM gundb.scope").await;
+    } else {
+        until_says(&relay, PROBLEMS, "lacks \"update gundb\"").await;
+        until_says(&hub, PROBLEMS, "CRITICAL These sites see no changes").await;
+    }
     relay.run("INSERT INTO sale VALUES (3, 'north'), (4, 'south')").await;
     join(&north, &url(old.home(), "north", "relay")).await;
     north.run("INSERT INTO sale VALUES (5, 'north')").await;
