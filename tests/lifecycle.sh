@@ -19,18 +19,13 @@ current=$(sed -nE "s/^default_version = '(.*)'/\1/p" gundb.control)
 cluster_in_memory=1
 # shellcheck source=tests/cluster.sh
 source tests/cluster.sh
+# shellcheck source=tests/result.sh
+source tests/result.sh
 unset RUST_BACKTRACE
 shopt -s nullglob
 
 passed=0 failed=0
-reported_us=${EPOCHREALTIME/[^0-9]/}
-# report PASS|FAIL NAME
-report() {
-    local now_us=${EPOCHREALTIME/[^0-9]/} took_ms
-    took_ms=$(((now_us - reported_us) / 1000))
-    reported_us=$now_us
-    printf '%s [%4d.%03ds] lifecycle %s: %s\n' "$1" $((took_ms / 1000)) $((took_ms % 1000)) "$version" "$2"
-}
+report() { result "$1" "lifecycle $version: $2"; }
 trap 'report FAIL "the set-up in ${BASH_SOURCE[0]}, line $LINENO"' ERR
 # ok NAME COMMAND...: a check that passes if the command succeeds.
 ok() {
@@ -62,6 +57,7 @@ within() {
     took_ms=$(((${EPOCHREALTIME/[^0-9]/} - start_us) / 1000))
     ((took_ms <= limit_ms)) || { echo "took $took_ms ms"; return 1; }
 }
+update_extension() { sql -d "$1" -c 'ALTER EXTENSION gundb UPDATE'; }
 # in_silence COMMAND...: prints the output of the command only if it fails.
 in_silence() { "$@" >"$cluster_home/said" 2>&1 || { cat "$cluster_home/said"; return 1; }; }
 # returns DATABASE QUERY TEXT: succeeds if the query returns this text.
@@ -87,19 +83,6 @@ offer_releases() {
         mv "$directory/$release.$$" "$directory/gundb--$release.sql"
     done
 }
-
-# "$update_extension" DATABASE: a script, so that psql can call it too. The update can end in a deadlock with a busy
-# worker, and only then is it repeated.
-update_extension=$cluster_home/update-extension
-install /dev/stdin "$update_extension" <<'END'
-#!/bin/sh
-for try in 1 2 3; do
-    said=$(psql -X -q -v VERBOSITY=verbose -d "$1" -c 'ALTER EXTENSION gundb UPDATE' 2>&1) && exit
-    echo "$said" >&2
-    case $said in *'ERROR:  40P01'*) ;; *) break ;; esac
-done
-exit 1
-END
 
 # The earlier releases, and those of them whose programs and data are recorded.
 releases=() recorded=()

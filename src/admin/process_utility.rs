@@ -4,6 +4,9 @@
 //! TABLESPACE fail while anybody is connected, which includes the worker. The hook stops the worker, and keeps the
 //! launcher from restarting it until the statement has ended, successfully or not.
 //!
+//! **ALTER EXTENSION gundb UPDATE** locks gundb's tables one by one, and could deadlock with the worker. So the worker
+//! is stopped in the same way, until the transaction has ended.
+//!
 //! **Statements that alter a table.** ENABLE TRIGGER turns a trigger into a plain one, which `session_replication_role`
 //! can disable. gundb's triggers must always fire, so the hook sets them back to ENABLE ALWAYS. The tables of streams
 //! and views must stay logged. A view's table must also keep the columns and the key that maintenance requires, and
@@ -77,6 +80,9 @@ unsafe extern "C-unwind" fn process_utility(
         object_access::note_statement(drops_trigger(node));
         if !node.is_null() && needs_sessions_gone((*node).type_) {
             boundary::entry(|| stop_worker(node));
+        }
+        if updates_gundb(node) {
+            boundary::entry(stop_own_worker);
         }
         if commits_prepared(node) {
             boundary::entry(transaction::commit_prepared);
@@ -354,10 +360,36 @@ unsafe fn stop_worker(node: *const pg_sys::Node) -> Result<()> {
     }
     // SAFETY: a NUL-terminated name.
     let database = unsafe { pg_sys::get_database_oid(name, true) };
-    if database != Oid::INVALID && catalog::may_need_alone(database)? && shared::hold_off(database) {
-        transaction::with(|t| t.held_off.push(database));
+    if database != Oid::INVALID && catalog::may_need_alone(database)? {
+        hold_off(database);
     }
     Ok(())
+}
+
+/// Returns whether a statement is ALTER EXTENSION gundb UPDATE.
+unsafe fn updates_gundb(node: *const pg_sys::Node) -> bool {
+    // SAFETY: null or a node of the parser, with a NUL-terminated name.
+    unsafe {
+        !node.is_null()
+            && (*node).type_ == pg_sys::NodeTag::T_AlterExtensionStmt
+            && CStr::from_ptr((*node.cast::<pg_sys::AlterExtensionStmt>()).extname) == c"gundb"
+    }
+}
+
+/// Stops the worker of this database, unless the caller may not update the extension.
+fn stop_own_worker() -> Result<()> {
+    // SAFETY: a catalog cache lookup, and a variable that is set since the backend connected.
+    if let Some(database) = unsafe { pg_sys::superuser().then_some(pg_sys::MyDatabaseId) } {
+        hold_off(database);
+    }
+    Ok(())
+}
+
+/// Stops the worker of a database until this transaction ends.
+fn hold_off(database: Oid) {
+    if shared::hold_off(database) {
+        transaction::with(|t| t.held_off.push(database));
+    }
 }
 
 /// Returns the text of a statement's option, or null.

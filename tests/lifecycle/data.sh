@@ -11,7 +11,7 @@ restore() {
         sed "$without_lz4" | PGOPTIONS='-c client_min_messages=error' sql -d "$1" >/dev/null
 }
 # upgrade DATABASE FILE RELEASE
-upgrade() { restore "$@" && "$update_extension" "$1"; }
+upgrade() { restore "$@" && in_silence update_extension "$1"; }
 # gives DATABASE TEXT < STATEMENTS: checks the results of the statements, with spaces between their rows.
 gives() { diff <(echo "$2") <(PGOPTIONS='-c client_min_messages=error' sql -d "$1" | sed '/^$/d' | paste -s -d ' '); }
 # import DATABASE FILE

@@ -71,7 +71,7 @@ for release in "${releases[@]}"; do
     seen=$(sql -d "$old" <<END
 INSERT INTO s (type, key) VALUES ('Before', 'a');
 SELECT count(*) FROM gundb.read();
-\! '$update_extension' '$old'
+\! psql -X -q -d '$old' -c 'ALTER EXTENSION gundb UPDATE'
 \! psql -X -q -A -t -d '$old' -c "SELECT gundb.create_view('v', 's', '{\"n\": {\"fold\": \"count\"}}')"
 INSERT INTO s (type, key) VALUES ('After', 'a');
 SELECT count(*) FROM gundb.read();
@@ -99,7 +99,7 @@ for name in untouched reindexed; do
 done
 sql -d reindexed -c 'REINDEX TABLE CONCURRENTLY gundb.view_state'
 rebuild="SELECT status, message ~ 'public.v\.$' FROM gundb.health WHERE \"check\" = 'rebuild'"
-for name in untouched reindexed; do "$update_extension" "$name"; done
+for name in untouched reindexed; do in_silence update_extension "$name"; done
 ok 'after the upgrade from 0.2.0, health names the views that may lack events' test "$(sql -d reindexed -c "$rebuild")" = 'WARNING|t'
 ok 'health no longer names a view of 0.2.0 that is rebuilt' test "$(sql -d reindexed -c "SELECT gundb.rebuild_view('v')" -c "$rebuild")" = $'0\nOK|f'
 ok 'health names no view of 0.2.0 where nothing was reindexed' test "$(sql -d untouched -c "$rebuild")" = 'OK|f'
@@ -119,6 +119,21 @@ sql -d holding -c "CREATE EXTENSION gundb VERSION '0.2.0'" -c "SELECT gundb.crea
     -c "SELECT gundb.import_bundle('$bundle')" >/dev/null
 has_names() { [[ $(sql -d holding -c 'SELECT name FROM v ORDER BY 1' -c "SELECT count(*) FROM s WHERE data ? 'name'" | xargs) == "$1" ]]; }
 ok 'release 0.2.0 holds an order to forget, and shows the events' has_names 'Ann Bob 2'
-"$update_extension" holding
+in_silence update_extension holding
 ok 'release 0.2.0, upgraded, carries the order out' until_true 30 has_names 'Bob 1'
+
+# An update locks gundb's tables in another order than the worker does.
+workers="SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'gundb worker' AND datname = 'updating'"
+sql -d postgres -c 'CREATE DATABASE updating' -c 'CREATE ROLE clerk'
+sql -d updating -c "CREATE EXTENSION gundb VERSION '${releases[-1]}'"
+until_true 30 returns postgres "$workers AND wait_event = 'Extension'" 1
+worker=$(sql -d postgres -c "${workers/count(\*)/pid}")
+sql -d updating -c 'SET ROLE clerk' -c 'ALTER EXTENSION gundb UPDATE' 2>/dev/null || true
+ok 'a role that may not update the extension does not stop the worker' returns postgres "$workers AND pid = $worker" 1
+exec {session}> >(sql -d updating)
+echo 'BEGIN; ALTER EXTENSION gundb UPDATE;' >&"$session"
+ok 'no worker runs during an update' until_true 30 returns postgres "$workers" 0
+echo 'COMMIT;' >&"$session"
+exec {session}>&-
+ok 'the worker comes back after an update' until_true 30 returns postgres "$workers" 1
 finish upgrade
