@@ -124,7 +124,7 @@ impl Peers {
         // Changes that commit during the read cause another one.
         let (mut is_whole, mut asking, removals) = (true, None, mine.removals());
         let wanted = transaction(|| {
-            if !generation.1 || !catalog::has_peers()? {
+            if !catalog::has_peers()? {
                 return Ok(Vec::new());
             }
             // A restore may not have loaded the peers yet, so none could tell whether the original site still runs.
@@ -132,9 +132,16 @@ impl Peers {
             if !is_whole {
                 return Ok(Vec::new());
             }
+            let standing = standing()?;
+            if standing == Standing::Settled {
+                copy_detection::settle_new()?;
+            }
+            if !generation.1 {
+                return Ok(Vec::new());
+            }
             let peers = catalog::peers()?;
-            match standing()? {
-                Standing::Settled => copy_detection::settle_new()?,
+            match standing {
+                Standing::Settled => {}
                 Standing::Unsettled(change) => match copy_detection::original_on_this_server()? {
                     Some(original) => return copy_detection::hold(&original).map(|()| Vec::new()),
                     None => asking = Some(Asking::new(change, &peers, now)),

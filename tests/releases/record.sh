@@ -64,7 +64,7 @@ paris table share shop --profile "$here/record-profile.json"
 paris schema publish
 sql -c "SELECT gundb.migrate('ALTER TABLE shop.sale ADD cents int; UPDATE shop.sale SET cents = total * 100 WHERE cents IS NULL')"
 sql -c "UPDATE shop.sale SET branch = 'north' WHERE id = 2" -c 'UPDATE shop.article SET stock = stock - 3'
-# With gundb.dial_peers off the worker does not record the site's place, so a restart would look like a restore.
+# The worker may not have recorded the site's place yet, and then the restart would look like a restore.
 sql -c 'SELECT gundb.take_over()'
 # After the restart, events belong to another run.
 cluster_restart recorded

@@ -82,7 +82,16 @@ async fn restored_table_skips_its_keys_also_if_it_is_locked_at_the_start() {
 
 #[tokio::test]
 async fn first_restart_of_sites_without_peers_skips_no_keys() {
-    let server = Cluster::start(&Postgres::fifteen(), &[]);
+    assert_that_the_first_restart_skips_no_keys(&[]).await;
+}
+
+#[tokio::test]
+async fn first_restart_of_sites_that_dial_nobody_skips_no_keys() {
+    assert_that_the_first_restart_skips_no_keys(&[("gundb.dial_peers", "off")]).await;
+}
+
+async fn assert_that_the_first_restart_skips_no_keys(settings: &[(&str, &str)]) {
+    let server = Cluster::start(&Postgres::fifteen(), settings);
     let (paris, tokyo) = (server.database("paris").await, server.database("tokyo").await);
     // The workers are idle before the sites first write.
     let workers = "FROM pg_stat_activity WHERE backend_type = 'gundb worker' AND datname IN ('paris', 'tokyo')";
