@@ -4,6 +4,7 @@
 #   cluster_start NAME VERSION [SETTING=VALUE ...]   creates and starts one with gundb preloaded, UTF8, C.UTF-8, trust
 #   cluster_start NAME VERSION --like NAME [SETTING=VALUE ...]   the same, as a copy of a stopped one, which is faster
 #   cluster_use NAME                                 sets the environment of client programs (PGHOST, PGPORT, PGUSER, PATH)
+#   cluster_template                                 creates with_gundb, a template of new sites, at the server in use
 #   cluster_restart NAME [fast|immediate]
 #   cluster_stop NAME [fast|immediate]
 #   cluster_memcheck VERSION                         lets servers start under valgrind, which reports in their logs
@@ -128,6 +129,12 @@ cluster_use() {
     PGPORT=$(<"$dir/port")
     export PGHOST=$dir PGPORT PGUSER=postgres PGDATABASE=postgres PSQLRC=/dev/null PSQL_PAGER=
     PATH=$(realpath "$dir/tree/bin"):$PATH
+}
+
+# Copying a database is ten times faster than CREATE EXTENSION. The template accepts no connections, so it has no worker.
+cluster_template() {
+    psql -X -q -v ON_ERROR_STOP=1 -d postgres -c 'CREATE DATABASE with_gundb' -c '\connect with_gundb' \
+        -c 'CREATE EXTENSION gundb' -c '\connect postgres' -c 'ALTER DATABASE with_gundb ALLOW_CONNECTIONS false'
 }
 
 cluster_keep() {

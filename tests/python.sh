@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Tests the installed Python package, clients/python, on sites of a temporary PostgreSQL 15, and checks it and
-# tests/storm with mypy and ruff. Arguments are passed to pytest.
+# Tests the installed Python package, clients/python, on sites of a temporary PostgreSQL 15. Arguments are passed to
+# pytest.
 #
 # Invariants: everything is installed into target/venv-python, with the versions in
 # clients/python/tests/requirements.txt. Later runs only install the package itself.
@@ -15,19 +15,15 @@ flock 8 # two runs may start together
 "$venv/bin/python" -m pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation --no-index --force-reinstall "./$package"
 exec 8>&-
 
-"$venv/bin/ruff" check --no-cache "$package" tests/console tests/storm tests/load tests/two_sites tests/manual.py tests/releases benches/{console,retention}.py
-"$venv/bin/ruff" format --no-cache --check --quiet "$package" tests/console tests/storm tests/load tests/two_sites tests/manual.py tests/releases benches/{console,retention}.py
-"$venv/bin/mypy" --config-file "$package/pyproject.toml" --cache-dir "$venv/mypy" "$package/src" "$package/tests" tests/storm tests/load tests/two_sites tests/manual.py tests/releases benches/retention.py
-
 cluster_in_memory=1
 # shellcheck source=tests/cluster.sh
 source tests/cluster.sh
 cluster_start python 15 fsync=off synchronous_commit=off max_connections=50 max_worker_processes=16
 cluster_use python
+cluster_template
 export GUNDB_TEST_DSN="postgresql+psycopg://postgres@127.0.0.1:$PGPORT"
 
 status=0
 PYTHONDONTWRITEBYTECODE=1 "$venv/bin/python" -m pytest -p no:cacheprovider -c "$package/pyproject.toml" --rootdir "$package" "$package/tests" "$@" || status=$?
 ! grep 'terminated by signal\|PANIC' "$(cluster_log python)" || { echo "the server crashed"; status=1; }
-echo "python: $SECONDS seconds"
 exit "$status"

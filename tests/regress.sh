@@ -6,12 +6,12 @@
 #
 # tests/sql/NAME.sql is run by psql, and tests/isolation/specs/NAME.spec by PostgreSQL's isolationtester, once at each
 # isolation level. The expected output is in expected/NAME.out, in NAME.LEVEL.out if a level differs from READ
-# COMMITTED, and in either with -VERSION before .out if a version of PostgreSQL differs. Each test has a new database
-# with the extension. The clients are those of PostgreSQL 15, or of the tree GUNDB_CLIENTS, so only the server affects
+# COMMITTED, and in either with -VERSION before .out if a version of PostgreSQL differs. Each test has a new copy of a
+# database with the extension. The clients are those of PostgreSQL 15, or of the tree GUNDB_CLIENTS, so only the server affects
 # the output. If a server crashes, the run fails even if all outputs match.
 #
 #   JOBS=N          tests at a time, each on a server of its own, since roles are shared; by default one for each core
-#   LEVELS='A B'    only these of read-committed, repeatable-read and serializable
+#   LEVELS='A B'    only these of read-committed, repeatable-read and serializable; the SQL tests run at the first
 #   MEMCHECK=1      runs the servers under valgrind's memcheck, and fails if that reports anything
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -31,6 +31,8 @@ done
 cluster_in_memory=1
 # shellcheck source=tests/cluster.sh
 source tests/cluster.sh
+# shellcheck source=tests/result.sh
+source tests/result.sh
 
 results=$PWD/target/regress/$version${MEMCHECK:+-memcheck}
 rm -rf "$results"
@@ -39,6 +41,7 @@ clients=$(cluster_tree "${GUNDB_CLIENTS-15}")
 pgxs=$("$clients/bin/pg_config" --pgxs)
 # The jobs must not copy a tree at the same time.
 cluster_tree "$version" >/dev/null
+levels=${LEVELS:-read-committed repeatable-read serializable}
 timeout_s=600
 if [[ ${MEMCHECK-} ]]; then
     cluster_memcheck "$version"
@@ -87,26 +90,29 @@ accept() {
 
 # check KIND NAME LEVEL: runs a test in a new database, and adds its title to the file passed or failed.
 check() {
-    local level=$3 title=$1/$2 result want start_us=${EPOCHREALTIME/[^0-9]/} outcome=ok
+    local level=$3 title=$1/$2 result want outcome=ok
+    result_begin
     [[ $level == read-committed ]] || title+=.$level
     result=$results/$title.out
     want=$(expected "$@")
     export PGDATABASE=${title/\//_}
-    psql -X -q -d postgres -c "CREATE DATABASE \"$PGDATABASE\""
-    psql -X -q -c 'CREATE EXTENSION gundb'
-    run "$@" >"$result" 2>&1 || outcome='FAILED (the client)'
+    # check_loading() starts the worker, as it does in CREATE EXTENSION.
+    psql -X -q -d postgres -c "CREATE DATABASE \"$PGDATABASE\" TEMPLATE with_gundb STRATEGY file_copy" \
+        -c "\\connect \"$PGDATABASE\"" -c 'SELECT gundb.check_loading()' >/dev/null
+    run "$@" >"$result" 2>&1 || outcome='the client failed'
     # After a crash, the server needs a moment to recover.
     timeout 60 bash -c 'until pg_isready -q -d postgres; do sleep 0.1; done'
-    psql -X -q -d postgres -c "DROP DATABASE \"$PGDATABASE\"" || outcome='FAILED (its database could not be dropped)'
+    psql -X -q -d postgres -c "DROP DATABASE \"$PGDATABASE\"" || outcome='its database could not be dropped'
     if [[ $accept && $outcome == ok ]]; then
         accept "$result" "$@"
     elif ! diff -u "$want" "$result" >"$result.diff" 2>&1; then
-        outcome=FAILED
+        outcome='its output differs'
     fi
-    printf '%6d ms  %s: %s  %s\n' $(((${EPOCHREALTIME/[^0-9]/} - start_us) / 1000)) "$version" "$title" "$outcome"
     if [[ $outcome == ok ]]; then
+        result PASS "$version: $title"
         echo "$title" >>"$results/passed"
     else
+        result FAIL "$version: $title  $outcome"
         echo "$title" >>"$results/failed"
         head -n 100 "$result.diff" 2>/dev/null || true
     fi
@@ -119,14 +125,15 @@ job() {
     cluster_start "$server" "$version" fsync=off max_prepared_transactions=10 log_checkpoints=off
     cluster_use "$server"
     PATH=$clients/bin:${pgxs%/makefiles/*}/test/isolation:$PATH
+    cluster_template
     for file; do
         mkdir "$cluster_home/taken-${file##*/}" 2>/dev/null || continue
         name=$(basename "${file%.*}")
         if [[ $file == *.sql ]]; then
-            check sql "$name" read-committed
+            [[ $levels != *read-committed* ]] || check sql "$name" read-committed
             continue
         fi
-        for level in ${LEVELS:-read-committed repeatable-read serializable}; do
+        for level in $levels; do
             # If two SERIALIZABLE sessions define one type, sometimes one of them gets 40001.
             [[ $name/$level == define-event/serializable ]] || check isolation "$name" "$level"
         done

@@ -1,4 +1,4 @@
-"""Sites on the server that GUNDB_TEST_DSN names (tests/python.sh starts it).
+"""Sites on the server that GUNDB_TEST_DSN names (tests/python.sh starts it, with the template with_gundb).
 
 Most tests share the site paris and use unique stream names. A test that needs its own database creates one. Databases
 are kept until the server is removed.
@@ -58,11 +58,10 @@ def new_site(name: str) -> Iterator[Engine]:
     server = create_engine(url("postgres"), isolation_level="AUTOCOMMIT")
     with server.connect() as connection:
         connection.execute(text(f"DROP DATABASE IF EXISTS {name} WITH (FORCE)"))
-        connection.execute(text(f"CREATE DATABASE {name}"))
+        connection.execute(text(f"CREATE DATABASE {name} TEMPLATE with_gundb"))
     server.dispose()
     engine = create_engine(url(name))
     with engine.begin() as connection:
-        connection.execute(text("CREATE EXTENSION gundb"))
         connection.execute(text("SELECT gundb.set_site_name(:name)"), {"name": name})
     yield engine
     engine.dispose()

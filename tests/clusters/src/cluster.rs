@@ -4,12 +4,11 @@
 //! [`Cluster::listening`]. fsync is off: tests kill processes, not the kernel, which keeps what they wrote.
 
 use crate::machine::Machine;
-use crate::postgres::{Postgres, as_server_user, run};
+use crate::postgres::{Postgres, as_server_user, run, server_user};
 use crate::session::Session;
-use crate::template::create_data_directory;
+use crate::template::{self, create_data_directory};
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use std::fs;
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
@@ -240,9 +239,11 @@ impl Cluster {
 
     /// Connects to a new database with the extension.
     pub async fn database(&self, name: &str) -> Session {
-        self.connect("postgres").await.run(&format!("CREATE DATABASE \"{name}\"")).await;
+        let create = format!("CREATE DATABASE \"{name}\" TEMPLATE {}", template::DATABASE);
+        self.connect("postgres").await.run(&create).await;
         let session = self.connect(name).await;
-        session.run("CREATE EXTENSION gundb").await;
+        // This starts the worker, as it does in CREATE EXTENSION.
+        session.run("SELECT gundb.check_loading()").await;
         session
     }
 
@@ -334,13 +335,7 @@ pub fn kill(process: Pid) {
 }
 
 pub(crate) fn give_to_server_user(directory: &Path) {
-    if !rustix::process::geteuid().is_root() {
-        return;
+    if let Some(user) = server_user() {
+        std::os::unix::fs::chown(directory, Some(user.uid), Some(user.gid)).expect("chown");
     }
-    let id = |option| -> u32 {
-        let output = run(Command::new("id").args([option, "postgres"]));
-        String::from_utf8_lossy(&output.stdout).trim().parse().expect("id prints a number")
-    };
-    std::os::unix::fs::chown(directory, Some(id("-u")), Some(id("-g"))).expect("chown");
-    assert!(fs::metadata(directory).is_ok_and(|metadata| metadata.uid() != 0));
 }

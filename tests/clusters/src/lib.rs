@@ -3,6 +3,7 @@
 //! - [`machine`]: a simulated clock and disk;
 //! - [`postgres`]: installations of PostgreSQL and their programs;
 //! - [`cluster`]: one server;
+//! - [`template`]: the data directory that a server begins with;
 //! - [`daemon`]: a `gundb run` process;
 //! - [`session`]: SQL sessions whose errors are compared by SQLSTATE;
 //! - [`proxy`]: the connection between two servers, which can fail;
@@ -27,7 +28,7 @@ pub mod seed;
 pub mod session;
 pub mod sites;
 pub mod subject;
-mod template;
+pub mod template;
 pub mod wire;
 
 pub use cluster::{Cluster, Stop};

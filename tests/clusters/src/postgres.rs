@@ -1,8 +1,10 @@
 //! Installations of PostgreSQL with gundb. Their programs run as the user that owns the servers.
 
 use std::ffi::OsStr;
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
+use std::sync::LazyLock;
 use std::{env, fmt, fs};
 
 /// An installation of PostgreSQL with gundb.
@@ -27,6 +29,11 @@ impl Postgres {
 
     /// Returns all installed versions: 15, and 18 if `GUNDB_PG18` is set.
     pub fn all() -> Vec<Postgres> {
+        if let (Ok("quick"), Ok(test)) = (env::var("TIER").as_deref(), env::var("NEXTEST_TEST_NAME")) {
+            // Otherwise no tier would run the test with PostgreSQL 18.
+            let line = format!("{test}  also 18");
+            assert!(include_str!("../quick.txt").lines().any(|listed| listed == line), "quick.txt lacks: {line}");
+        }
         let mut all = vec![Postgres::fifteen()];
         all.extend(env::var_os("GUNDB_PG18").and_then(|_| Postgres::find(18)));
         all
@@ -65,16 +72,29 @@ impl fmt::Display for Postgres {
     }
 }
 
-/// Returns a command that runs as the user postgres if the test runs as root, which PostgreSQL refuses. RUST_BACKTRACE
-/// is set on purpose: even then, no message of gundb may contain a backtrace.
+pub(crate) struct User {
+    pub uid: u32,
+    pub gid: u32,
+    home: String,
+}
+
+/// Returns the user postgres if the test runs as root, which PostgreSQL refuses.
+pub(crate) fn server_user() -> Option<&'static User> {
+    static USER: LazyLock<User> = LazyLock::new(|| {
+        let entry = String::from_utf8(run(Command::new("getent").args(["passwd", "postgres"])).stdout).expect("text");
+        let fields: Vec<&str> = entry.split(':').collect();
+        User { uid: fields[2].parse().expect("a uid"), gid: fields[3].parse().expect("a gid"), home: fields[5].into() }
+    });
+    rustix::process::geteuid().is_root().then(|| &*USER)
+}
+
+/// Returns a command that runs as the servers' user. RUST_BACKTRACE is set on purpose: even then, no message of gundb
+/// may contain a backtrace.
 pub fn as_server_user(program: impl AsRef<OsStr>) -> Command {
-    let mut command = if rustix::process::geteuid().is_root() {
-        let mut command = Command::new("runuser");
-        command.args(["-u", "postgres", "--"]).arg(program);
-        command
-    } else {
-        Command::new(program)
-    };
+    let mut command = Command::new(program);
+    if let Some(user) = server_user() {
+        command.uid(user.uid).gid(user.gid).env("HOME", &user.home).env("USER", "postgres").env("LOGNAME", "postgres");
+    }
     command.env("RUST_BACKTRACE", "1").env("LC_ALL", "C.UTF-8").env("PGTZ", "UTC").current_dir("/");
     command
 }

@@ -379,7 +379,7 @@ async fn transaction_larger_than_a_bundle_is_split_and_appears_atomically() {
 
 #[tokio::test]
 async fn busy_session_backend_exits_with_the_postmaster() {
-    let cluster = Cluster::start(&Postgres::all()[0], &[]);
+    let cluster = Cluster::start(&Postgres::fifteen(), &[]);
     let paris = site(&cluster, "paris", "any").await;
     paris.run(&format!("SET SESSION AUTHORIZATION {ROLE}")).await;
     paris.run(&format!("SELECT gundb.session_hello('\\x{}')", hex(&encode_hello(&nobody())))).await;

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use gundb_clusters::postgres::run;
-use gundb_clusters::{Cluster, Postgres, Session, Stop};
+use gundb_clusters::{Cluster, Postgres, Session, Stop, template};
 use gundb_trust::stored;
 
 /// Prefix of both passwords.
@@ -174,8 +174,11 @@ async fn key_and_password_work_after_pg_upgrade_and_stay_hidden() {
 
     // PostgreSQL 15.20 gives this option to the columns of all tables, and 18.6 refuses to restore it.
     here.run("UPDATE pg_attribute SET attoptions = NULL WHERE attoptions::text ~ '^[{]pg_attver=[0-9]+[}]$'").await;
-    old.stop(Stop::Fast);
-    new.stop(Stop::Fast);
+    for server in [&old, &new] {
+        // pg_upgrade refuses a database that accepts no connections.
+        server.connect("postgres").await.run(&format!("DROP DATABASE {}", template::DATABASE)).await;
+        server.stop(Stop::Fast);
+    }
     // initdb enables checksums from PostgreSQL 18 on, and pg_upgrade needs the same choice in both clusters.
     run(eighteen.program("pg_checksums").args(["--disable", "--no-sync", "-D"]).arg(new.data()));
     let mut upgrade = eighteen.program("pg_upgrade");

@@ -61,7 +61,7 @@ pub fn restore(server: &Cluster, database: &str, dump: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn empty_stream_of_an_invited_site_gets_a_table() {
-    let server = Cluster::listening(&Postgres::all()[0], &[]);
+    let server = Cluster::listening(&Postgres::fifteen(), &[]);
     let (hub, clinic) = (site(&server, "hub").await, server.database("clinic").await);
     let address = format!("postgres://127.0.0.1:{}/hub", server.port());
     let code = hub.value(&format!("SELECT gundb.invite('clinic', '{address}', accept => 'any')")).await;
