@@ -7,7 +7,7 @@
 #   BENCH_ROUNDS=3     rounds of each row, interleaved
 #   BENCH_IDLE=30      seconds of the rows that measure idling
 #
-# Left out, since they have no target: views by reducers (run.sh reducer).
+# Left out, since they have no target: views by reducers (append.sh reducer).
 # Nothing else may load the machine meanwhile. The table also goes to target/bench/all.md.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -21,6 +21,7 @@ if [[ ${BENCH_QUICK-} == 1 ]]; then
     BENCH_ROUNDS=1 BENCH_SECONDS=1 BENCH_IDLE=5 GUNDB_BENCH_ROUNDS=1 GUNDB_BENCH_SECONDS=1 GUNDB_BENCH_EVENTS=20000 GUNDB_BENCH_IDLE=5
     values=20000 rest_seconds=5
 fi
+cargo bench --no-run --profile binary -p gundb-node --bench edge
 mkdir -p "$out"
 rm -f "$GUNDB_BENCH_RESULTS"
 
@@ -28,7 +29,7 @@ part() {
     printf '\n=== %s, at %d s\n' "$*" "$SECONDS" >&2
     "$@" >"$out/part.log" || { tail -n 20 "$out/part.log" >&2; return 1; }
 }
-part benches/run.sh single bulk copy view storage read key streams startup
+part benches/append.sh single bulk copy view storage read key streams startup
 part benches/replication.sh
 part benches/crdt.sh "$values"
 part benches/edge.sh

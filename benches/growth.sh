@@ -2,7 +2,7 @@
 # How cost grows with what there is: events, streams, lanes, sites in the clock, sites that replicate. `make bench-growth`
 # builds a release and calls this. It takes hours as it stands, and minutes with GROWTH_QUICK=1.
 #
-#   growth.sh [events] [streams] [lanes] [clocks] [sites]
+#   growth.sh [events] [streams] [lanes] [clocks] [sites] [SCENARIO of tests/load.sh ...]
 #
 # Each curve goes to target/growth/CURVE.tsv and, as a picture, to target/growth/CURVE.svg.
 set -euo pipefail
@@ -179,15 +179,14 @@ grow_sites() {
 
 fill_site() { sql -d "$1" -c "DO \$\$ BEGIN FOR n IN 1..$2 LOOP INSERT INTO moves (type) VALUES ('Happened'); COMMIT; END LOOP; END \$\$"; }
 
-for curve in "${@:-all}"; do
-    case $curve in
-        all) set -- events streams lanes clocks sites ;;
-        events | streams | lanes | clocks | sites) ;;
-        *) sed -n '5s/^# *//p' "$0" >&2; exit 2 ;;
-    esac
+(($#)) || set -- events streams lanes clocks sites lines gather rows tables chores catchup appends memory
+curves=() scenarios=()
+for row; do
+    if declare -F "grow_$row" >/dev/null; then curves+=("$row"); else scenarios+=("$row"); fi
 done
-for curve in "$@"; do
+((${#scenarios[@]} == 0)) || tests/load.sh --full "${scenarios[@]}"
+for curve in "${curves[@]}"; do
     rm -f "$out/$curve".*
     "grow_$curve"
+    echo "The curve is in target/growth/$curve.svg."
 done
-echo "The curves are in target/growth."

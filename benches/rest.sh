@@ -2,14 +2,14 @@
 # The cost of two connected sites at rest, beside a subscription of PostgreSQL's logical replication: transaction ids, and
 # bytes on the line with the headers of IP and TCP. Other load on the machine does not change the figures.
 #
-#   rest.sh [SECONDS]      by default 600; the figures are scaled to an hour
+#   rest.sh [SECONDS]      by default BENCH_REST or 600; the figures are scaled to an hour
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 # shellcheck source=tests/cluster.sh
 source tests/cluster.sh
 
-readonly seconds=${1-600} servers=(hub branch publisher subscriber)
+readonly seconds=${1-${BENCH_REST-600}} servers=(hub branch publisher subscriber)
 # IPv4, and TCP with timestamps.
 readonly header_bytes=52
 at() { (cluster_use "$1" && psql -X -q -A -t -v ON_ERROR_STOP=1 -c "$2"); }

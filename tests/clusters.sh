@@ -2,6 +2,9 @@
 # Runs the tests that start their own servers: the crate tests/clusters, with the private PostgreSQL trees in GUNDB_PG15
 # and GUNDB_PG18 (programs in bin/, gundb installed). Arguments select tests by name. Without any, the long tests that
 # are listed below are left out, unless NEXTEST_PROFILE is long.
+#
+#   TIER=quick   only the tests of tests/clusters/quick.txt, with PostgreSQL 15 alone
+#   TIER=more    only the others
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -11,12 +14,19 @@ tests/setup.sh server
 # shellcheck source=tests/cluster.sh
 source tests/cluster.sh
 GUNDB_PG15=$(cluster_tree 15)
-GUNDB_PG18=$(cluster_tree 18)
+unset GUNDB_PG18
+if [[ ${TIER-} != quick ]]; then
+    GUNDB_PG18=$(cluster_tree 18)
+    export GUNDB_PG18
+fi
 GUNDB_TEMPLATES=$cluster_home/templates
 cluster_as_server mkdir "$GUNDB_TEMPLATES"
-export GUNDB_PG15 GUNDB_PG18 GUNDB_TEMPLATES GUNDB_HOMES=$cluster_under
+export GUNDB_PG15 GUNDB_TEMPLATES GUNDB_HOMES=$cluster_under
 # The selection of the Makefile, so that nothing is compiled twice.
 export GUNDB_PACKAGES=--workspace
+
+# listed MARK: prints a filter for the tests of the quick tier whose lines have this mark.
+listed() { awk -v mark="$1" '/^[a-z]/ && $0 ~ mark { printf "test(=%s) or ", $1 } END { print "none()" }' tests/clusters/quick.txt; }
 
 long=(
     # Large sizes.
@@ -27,16 +37,14 @@ long=(
     # Tests of the checker of histories.
     every_history_with_a_planted_fault measure_history_length
 )
-skipped=()
 if [[ $# == 0 && ${NEXTEST_PROFILE-} != long ]]; then
-    for name in "${long[@]}"; do skipped+=(--skip "$name"); done
+    filter="not test(/$(IFS='|' && echo "${long[*]}")/)"
+    case ${TIER-} in
+        quick) filter=$(listed '') ;;
+        more) filter+=" and (not ($(listed '')) or $(listed 'also 18'))" ;;
+    esac
+    set -- -E "$filter"
 fi
 
-make --no-print-directory --silent program
-if command -v cargo-nextest >/dev/null; then
-    # Servers and clients mostly wait for each other, so run two tests per core.
-    cargo nextest run $GUNDB_PACKAGES --test clusters --no-fail-fast --test-threads "$(($(nproc) * 2))" \
-        "$@" ${skipped:+--} "${skipped[@]}"
-else
-    cargo test $GUNDB_PACKAGES --test clusters --no-fail-fast -- "$@" "${skipped[@]}"
-fi
+make --silent program
+tests/nextest.sh --test clusters "$@"

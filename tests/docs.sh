@@ -27,6 +27,8 @@ documents=("$@")
 cluster_in_memory=1
 # shellcheck source=tests/cluster.sh
 source tests/cluster.sh
+# shellcheck source=tests/result.sh
+source tests/result.sh
 
 binary=$(realpath "${GUNDB_BINARY-target/debug/gundb}")
 [[ -x $binary ]] || { echo "$binary is not there: cargo build -p gundb-node" >&2; exit 1; }
@@ -97,19 +99,21 @@ for document in "${documents[@]}"; do
     fi
     python3 tests/docs.py sites "$document" >"$cluster_home/sites"
     [[ -s $cluster_home/sites ]] || continue
-    started=$SECONDS names=()
+    outcome=PASS names=()
+    result_begin
     while read -r -a server; do
         begin "${server[@]}" </dev/null
         names+=("${server[1]}")
     done <"$cluster_home/sites"
-    python3 tests/docs.py run "$document" "$cluster_home" "${run_mode[@]}" || failed=1
+    python3 tests/docs.py run "$document" "$cluster_home" "${run_mode[@]}" || outcome=FAIL
     for name in "${names[@]}"; do
-        ! grep 'terminated by signal\|PANIC' "$(cluster_log "$name")" || { echo "$document: the server $name crashed"; failed=1; }
+        ! grep 'terminated by signal\|PANIC' "$(cluster_log "$name")" || { echo "$document: the server $name crashed"; outcome=FAIL; }
         cluster_stop "$name" immediate
         rm -rf "${cluster_home:?}/$name"
     done
     ran=$((ran + 1))
-    printf '%-40s %3d s\n' "$document" "$((SECONDS - started))"
+    result "$outcome" "$document"
+    [[ $outcome == PASS ]] || failed=1
 done
 
 echo "$ran documents in $SECONDS seconds"

@@ -2,6 +2,7 @@
 
 import argparse
 import sys
+import time
 from pathlib import Path
 
 from load import bulk, lines, locks, rows, tables, tpcb
@@ -40,13 +41,19 @@ def main() -> int:
     if unknown := set(arguments.names).difference(scenarios):
         parser.error(f"unknown scenario: {', '.join(sorted(unknown))}")
     bench = Bench(arguments.home, arguments.program.resolve(), arguments.full)
-    missed = 0
+    failed = 0
     print("| | figure | target | |\n|---|--:|--:|---|")
     for name in arguments.names or (scenarios if arguments.full else TESTS):
+        started = time.monotonic()
+        outcome = "PASS"
         for figure in scenarios[name](bench):
             print(figure, flush=True)
-            missed += not figure.is_met
-    return 1 if missed and not arguments.full else 0
+            if not figure.is_met:
+                outcome = "FAIL"
+        if not arguments.full:
+            print(f"{outcome} [{time.monotonic() - started:8.3f}s] load {name}", flush=True)
+            failed += outcome == "FAIL"
+    return 1 if failed else 0
 
 
 sys.exit(main())

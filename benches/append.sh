@@ -2,7 +2,7 @@
 # gundb beside a plain table on PostgreSQL 15, as one table of figures. `make bench-append` builds a release and calls
 # this, `make bench` among the others.
 #
-#   run.sh [ROW ...]   insert append schema lock (single is all four) · bulk copy view reducer revert storage read key streams startup
+#   append.sh [ROW ...]   insert append schema lock (single is all four) · bulk copy view reducer revert storage read key streams startup
 #
 #   BENCH_ROUNDS=5     rounds of each row
 #   BENCH_SECONDS=3    of each measured run of pgbench
