@@ -175,3 +175,13 @@ SELECT gundb.retry_pending('parts');
 SELECT * FROM parts ORDER BY part;
 SELECT count(*) FROM gundb.view_late;
 COMMIT;
+
+-- An event and its revert arrive together. A view of sums, which subtracts reverted events, has never added that one.
+SELECT gundb.create_stream('sales');
+SELECT gundb.create_view('sold', 'sales', '{"events": {"fold": "count"}, "total": {"fold": "sum", "value": "n"}}');
+INSERT INTO sales (type, key, data) VALUES ('Sold', 'a', '{"n": 10}'), ('Sold', 'a', '{"n": 20}');
+SELECT outcome FROM test_apply(delivery('[
+    {"site": 20, "ms": 1, "stream": "sales", "type": "Sold", "key": "a", "data": {"n": 5}, "id": "00000000-0000-0000-0000-000000000007"},
+    {"site": 20, "ms": 2, "stream": "sales", "type": "gundb.Reverted", "key": "a", "id": "9f4f9c59-af73-5006-85f2-0ca7eb1c8a41",
+     "meta": {"reverts": ["00000000-0000-0000-0000-000000000007"]}}]'));
+TABLE sold;

@@ -43,14 +43,15 @@ SELECT count(*) FROM gundb.retention;
 SELECT gundb.set_retention('later', '7 days');
 SELECT clock_timestamp() AS earlier, gundb.site_clock() AS clock \gset
 INSERT INTO readings (type, key) VALUES ('Read', 'last');
-SELECT gundb.set_retention('readings', '1 s', shrink_views => true);
-DO $$ BEGIN
+CREATE PROCEDURE wait_for_dropping() LANGUAGE plpgsql AS $$ BEGIN
     FOR i IN 1 .. 1200 LOOP
-        EXIT WHEN (SELECT count(*) FROM readings) = 1;
+        EXIT WHEN NOT EXISTS (SELECT FROM readings WHERE key = 'old');
         COMMIT;
         PERFORM pg_sleep(0.05);
     END LOOP;
 END $$;
+SELECT gundb.set_retention('readings', '1 s', shrink_views => true);
+CALL wait_for_dropping();
 SELECT gundb.set_retention('readings', '1 day');
 INSERT INTO readings (type, key) VALUES ('Read', 'new');
 SELECT stream, keep, kept_by, since IS NOT NULL AS has_window, held_up_by FROM gundb.retention;
@@ -77,3 +78,9 @@ SELECT count(*) FROM gundb.retention;
 RESET ROLE;
 DROP OWNED BY regress_retainer;
 DROP ROLE regress_retainer;
+
+-- A second round of dropping adds to the counts of the first, so no version goes back.
+INSERT INTO readings (type, key) VALUES ('Read', 'last');
+SELECT gundb.set_retention('readings', '1 s', shrink_views => true);
+CALL wait_for_dropping();
+SELECT count(*), gundb.version('readings', 'old') FROM readings WHERE key = 'old';

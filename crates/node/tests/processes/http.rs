@@ -47,7 +47,8 @@ fn reader_and_watcher_continue_from_a_clock() {
     let till = Till::start();
     let app = &till.app;
     let mut watch = app.watch("GET /v1/events?stream=stock", "", Value::Null);
-    assert_eq!(watch.message()["events"], json!([]));
+    let empty = watch.message();
+    assert_eq!(empty["events"], json!([]));
     let first = app.sell("A 1", json!({"qty": 1}));
     let page = watch.message();
     assert_eq!(each(&page["events"], "id"), json!([first]));
@@ -62,6 +63,8 @@ fn reader_and_watcher_continue_from_a_clock() {
     for rest in [
         app.ok("POST /v1/events/query", after.clone()),
         app.watch("POST /v1/events/query", "", after).message(),
+        // A client that reconnects repeats its first request, whose clock is older than that of the header.
+        app.watch("POST /v1/events/query", &resumed, json!({"streams": ["stock"], "after": empty["clock"]})).message(),
         app.watch("GET /v1/events?stream=stock", &resumed, Value::Null).message(),
     ] {
         assert_eq!(each(&rest["events"], "id"), json!([second]));
