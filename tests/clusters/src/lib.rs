@@ -12,6 +12,7 @@
 //! - [`sites`]: several connected sites;
 //! - [`subject`]: a session that must survive bad input;
 //! - [`wire`]: certificates, and a TCP proxy with latency;
+//! - [`polling`]: pauses between the checks of a condition;
 //! - [`seed`]: reproducible random numbers.
 //!
 //! Invariants: a test ends the servers that it started and signals no other process. It writes only into temporary
@@ -22,6 +23,7 @@ pub mod daemon;
 pub mod events;
 pub mod history;
 pub mod machine;
+pub mod polling;
 pub mod postgres;
 pub mod proxy;
 pub mod seed;

@@ -5,7 +5,7 @@ use crate::events::{self, Seen};
 use crate::machine::Machine;
 use crate::proxy::{Cable, Proxy};
 use crate::session::{Failure, Result};
-use crate::{Cluster, Postgres, Session};
+use crate::{Cluster, Postgres, Session, polling};
 use rustix::process::Pid;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -281,7 +281,7 @@ impl World {
                 }
                 panic!("the sites do not hold the same within {patience:?}");
             }
-            sleep(Duration::from_millis(50)).await;
+            polling::pause(start).await;
         }
     }
 

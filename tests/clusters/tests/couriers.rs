@@ -1,6 +1,6 @@
 //! Bundles that couriers lose, repeat and delay.
 
-use gundb_clusters::{Cluster, Postgres, Session, events, seed};
+use gundb_clusters::{Cluster, Postgres, Session, events, polling, seed};
 
 /// Panics if `here` has an event without one that its author had seen. `all` must have all events of both sites.
 async fn assert_causes_are_held(here: &Session, all: &Session) {
@@ -172,7 +172,7 @@ async fn until(session: &Session, sql: &str, wanted: &str) {
             return;
         }
         assert!(begun.elapsed() < std::time::Duration::from_secs(60), "{found}, not {wanted}, of {sql}");
-        tokio::time::sleep(std::time::Duration::from_millis(20)).await;
+        polling::pause(begun).await;
     }
 }
 

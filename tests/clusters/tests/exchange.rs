@@ -3,7 +3,7 @@
 use gundb_clusters::cluster::Stop;
 use gundb_clusters::events;
 use gundb_clusters::session::{Failure, Session};
-use gundb_clusters::{Cluster, Postgres};
+use gundb_clusters::{Cluster, Postgres, polling};
 use gundb_core::bundle::{WireLimits, decode_bundle, decode_hello, encode_hello, encode_receipt};
 use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::{Accept, Hello, Outcome, PROTOCOL, Receipt, Refused};
@@ -122,7 +122,7 @@ async fn until(session: &Session, sql: &str, wanted: &str) {
             return;
         }
         assert!(begun.elapsed() < PATIENCE, "{found}, not {wanted}\nof {sql}");
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        polling::pause(begun).await;
     }
 }
 

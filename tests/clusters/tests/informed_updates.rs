@@ -1,7 +1,7 @@
 //! Updates of a large delivery that are written without a look at their rows' histories.
 
 use gundb_clusters::sites::url;
-use gundb_clusters::{Cluster, Postgres, Session};
+use gundb_clusters::{Cluster, Postgres, Session, polling};
 use std::time::{Duration, Instant};
 
 const SYNC: &str = "SELECT gundb.sync_now('paris', '60 s')";
@@ -11,7 +11,7 @@ async fn until(site: &Session, query: &str) {
     let begun = Instant::now();
     while site.value(query).await != "t" {
         assert!(begun.elapsed() < Duration::from_secs(90), "still not true: {query}");
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        polling::pause(begun).await;
     }
 }
 

@@ -1,7 +1,7 @@
 //! Sites whose clocks are too large to be sent or stored whole, and peers that hear only of the streams that they take.
 
 use gundb_clusters::sites::url;
-use gundb_clusters::{Cluster, Postgres, Session};
+use gundb_clusters::{Cluster, Postgres, Session, polling};
 use std::time::{Duration, Instant};
 
 /// Events of 1,200 lanes of other sites, loaded past the trigger. The epochs of the next run cover them.
@@ -36,7 +36,7 @@ async fn until(site: &Session, query: &str) {
     let begun = Instant::now();
     while site.try_value(query).await.ok().as_deref() != Some("t") {
         assert!(begun.elapsed() < Duration::from_secs(40), "still not true: {query}");
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        polling::pause(begun).await;
     }
 }
 

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use gundb_clusters::postgres::run;
-use gundb_clusters::{Cluster, Postgres, Session, Stop, template};
+use gundb_clusters::{Cluster, Postgres, Session, Stop, polling, template};
 use gundb_trust::stored;
 
 /// Prefix of both passwords.
@@ -20,7 +20,7 @@ async fn until(session: &Session, sql: &str, wanted: &str) {
             return;
         }
         assert!(begun.elapsed() < Duration::from_secs(60), "{found}, not {wanted}, of {sql}");
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        polling::pause(begun).await;
     }
 }
 

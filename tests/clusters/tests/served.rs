@@ -4,7 +4,7 @@
 use crate::nodes::{PATIENCE, free_port, start, stop, token, until_same};
 use gundb_clusters::daemon::{Daemon, output};
 use gundb_clusters::sites::url;
-use gundb_clusters::{Cluster, Postgres, Session, Stop};
+use gundb_clusters::{Cluster, Postgres, Session, Stop, polling};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -15,7 +15,7 @@ async fn until(session: &Session, sql: &str) {
         if begun.elapsed() >= PATIENCE {
             panic!("{sql}\n{:#?}", session.rows("SELECT * FROM gundb.peer_status").await);
         }
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        polling::pause(begun).await;
     }
 }
 

@@ -4,7 +4,7 @@
 use crate::nodes::{PATIENCE, start, stop, until_same};
 use gundb_clusters::daemon::{Daemon, command, output};
 use gundb_clusters::sites::url;
-use gundb_clusters::{Cluster, Postgres, Session};
+use gundb_clusters::{Cluster, Postgres, Session, polling};
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::Stdio;
@@ -17,7 +17,7 @@ async fn until(session: &Session, sql: &str) {
         if begun.elapsed() >= PATIENCE {
             panic!("{sql}\n{:#?}", session.rows("SELECT * FROM gundb.peer_status").await);
         }
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        polling::pause(begun).await;
     }
 }
 

@@ -2,7 +2,7 @@
 
 use crate::nodes::{PATIENCE, start, stop, until_same};
 use gundb_clusters::sites::url;
-use gundb_clusters::{Cluster, Postgres, Session};
+use gundb_clusters::{Cluster, Postgres, Session, polling};
 use gundb_core::Clock;
 use gundb_node::view::Definition;
 use gundb_node::{Edge, New, Options};
@@ -17,7 +17,7 @@ async fn until(site: &Session, query: &str, expected: &str) {
     let begun = Instant::now();
     while site.value(query).await != expected {
         assert!(begun.elapsed() < PATIENCE, "{query} gives {}, not {expected}", site.value(query).await);
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        polling::pause(begun).await;
     }
 }
 

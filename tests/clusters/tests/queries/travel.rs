@@ -3,10 +3,10 @@
 use crate::nodes::{PATIENCE, start, stop, until_same};
 use crate::trust;
 use gundb_clusters::sites::url;
-use gundb_clusters::{Cluster, Postgres, Session};
+use gundb_clusters::{Cluster, Postgres, Session, polling};
 use gundb_node::view::Definition;
 use gundb_node::{Edge, New};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 const SALES: &str = "SELECT line->>'sku' AS sku, sum((line->>'qty')::numeric * (line->>'price')::numeric) AS total
                        FROM tickets, jsonb_array_elements(data->'lines') AS line WHERE type = 'Closed' GROUP BY 1";
@@ -21,7 +21,7 @@ pub async fn until(site: &Session, query: &str, expected: &str) {
     let begun = Instant::now();
     while !site.try_value(query).await.is_ok_and(|value| value.contains(expected)) {
         assert!(begun.elapsed() < PATIENCE, "{query} gives {}, not {expected}", site.value(query).await);
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        polling::pause(begun).await;
     }
 }
 

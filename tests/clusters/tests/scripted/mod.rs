@@ -12,7 +12,7 @@
 //! | `agree` | the sites meet until both follow all options, and have their keys |
 //! | `meet`, `carry` | the sites exchange events until they rest; paris gives its events to tokyo |
 
-use gundb_clusters::{Cluster, Postgres, Session};
+use gundb_clusters::{Cluster, Postgres, Session, polling};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -131,7 +131,7 @@ pub async fn eventually(mut wrong: impl AsyncFnMut() -> Option<String>) {
     let start = Instant::now();
     while let Some(wrong) = wrong().await {
         assert!(start.elapsed() < Duration::from_secs(60), "{wrong}");
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        polling::pause(start).await;
     }
 }
 
