@@ -47,7 +47,8 @@ locales=target/storm-locales
 if [[ ! -d $locales ]]; then
     mkdir -p "$locales.$$"
     localedef --inputfile=de_DE --charmap=UTF-8 "$locales.$$/de_DE.UTF-8"
-    mv --no-target-directory "$locales.$$" "$locales"
+    # Another run may have been faster.
+    mv --no-target-directory "$locales.$$" "$locales" 2>/dev/null || rm -r "$locales.$$"
 fi
 cp -r "$locales" "$cluster_home/locales"
 chmod -R a+rX "$cluster_home/locales"
