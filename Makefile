@@ -141,10 +141,10 @@ $(VERSIONS:%=test-sql-%): test-sql-%: extension-%
 accept: extension-15 ## Take what the SQL tests print now as expected, then read the diff (TESTS=… for some)
 	@tests/regress.sh 15 --accept $(TESTS)
 
-test-lifecycle: $(VERSIONS:%=test-lifecycle-%) ## Loading, the worker's comings and goings, upgrades from each release
+test-lifecycle: $(VERSIONS:%=test-lifecycle-%) ## Loading, the worker's comings and goings, upgrades from each release (TESTS=… for some files of tests/lifecycle)
 
 $(VERSIONS:%=test-lifecycle-%): test-lifecycle-%: extension-% program
-	@tests/lifecycle.sh $*
+	@tests/lifecycle.sh $* $(TESTS)
 
 test-clusters: extensions ## Real servers, killed, copied, restored (TESTS=… for some)
 	@tests/clusters.sh $(TESTS)
@@ -156,8 +156,8 @@ accept-docs: extensions program ## Take what the documents' SQL and shell print 
 	@tests/docs.sh --accept $(TESTS)
 	@git --no-pager diff --stat -- README.md docs examples
 
-test-python: extension-15 ## The Python package on real sites (arguments: tests/python.sh -k NAME)
-	@tests/python.sh
+test-python: extension-15 ## The Python package on real sites (TESTS=… for some)
+	@tests/python.sh $(if $(TESTS),-k '$(subst $() , or ,$(strip $(TESTS)))')
 
 test-storm: setup-server ## A few random lives, which together have every feature
 	@tests/tiers.py more storm

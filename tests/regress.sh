@@ -11,7 +11,7 @@
 # the output. If a server crashes, the run fails even if all outputs match.
 #
 #   JOBS=N          tests at a time, each on a server of its own, since roles are shared; by default one for each core
-#   LEVELS='A B'    only these of read-committed, repeatable-read and serializable; the SQL tests run at the first
+#   LEVELS='A B'    only these of read-committed, repeatable-read and serializable; without the first, only specs run
 #   MEMCHECK=1      runs the servers under valgrind's memcheck, and fails if that reports anything
 set -euo pipefail
 cd "$(dirname "$0")/.."

@@ -8,12 +8,10 @@ test go to target/tiers/TIER/times.tsv. A command reports a test as nextest does
 `FAIL [ 1.234s] NAME`, or through pytest. A command that reports none counts as one test.
 """
 
-import contextlib
 import ctypes
 import os
 import re
 import resource
-import shutil
 import signal
 import sys
 import time
@@ -25,6 +23,7 @@ CORES = len(os.sched_getaffinity(0))
 SLOTS = 2 * CORES
 SLOWEST_SHOWN = 20
 FAILURE_LINES_MAX = 400
+UNFINISHED_LINES_MAX = 10
 PR_SET_CHILD_SUBREAPER = 36
 
 RESULT = re.compile(r" *(PASS|LEAK|FAIL|TIMEOUT|SIG\w+) \[ *([\d.]+)s\] (?:\( *\d+/\d+\) )?(.+?)(?:  .*)?")
@@ -50,7 +49,7 @@ def lint(name: str) -> Part:
 
 
 # The parts start in this order. The part `build` runs alone, and the others only if it succeeds. Where a command stands
-# in both tiers, the variable TIER or its arguments divide its tests, so that each test runs once.
+# in both tiers, the variable TIER or its arguments divide its tests between them.
 TIERS = {
     "quick": [
         Part("build", "make extension-15 program test-programs && tests/python-environment.sh", SLOTS),
@@ -109,7 +108,9 @@ def reported_tests(lines: list[str]) -> list[Test]:
     tests: dict[str, Test] = {}
     for line in lines:
         if found := RESULT.fullmatch(line):
-            tests[found[3]] = Test(found[3], float(found[2]), found[1] in ("PASS", "LEAK"))
+            test = tests.setdefault(found[3], Test(found[3]))
+            test.seconds = float(found[2])
+            test.has_passed &= found[1] in ("PASS", "LEAK")
         elif found := PYTEST_PHASE.fullmatch(line):
             tests.setdefault(found[2], Test(found[2])).seconds += float(found[1])
         elif found := PYTEST_FAILURE.fullmatch(line):
@@ -124,7 +125,7 @@ def start(part: Part, tier: str, directory: Path) -> tuple[int, Job]:
     environment = os.environ | {"TIER": tier, "MAKEFLAGS": "", "PYTEST_ADDOPTS": "--durations=0 --durations-min=0"}
     files = [
         (os.POSIX_SPAWN_OPEN, 0, os.devnull, os.O_RDONLY, 0),
-        (os.POSIX_SPAWN_OPEN, 1, log, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o644),
+        (os.POSIX_SPAWN_OPEN, 1, log, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_APPEND, 0o644),
         (os.POSIX_SPAWN_DUP2, 1, 2),
     ]
     # Python ignores these signals, and a child would inherit that.
@@ -133,7 +134,7 @@ def start(part: Part, tier: str, directory: Path) -> tuple[int, Job]:
     return pid, Job(part, log, time.monotonic())
 
 
-def finish(job: Job, has_passed: bool) -> list[Test]:
+def finish(job: Job, tier: str, has_passed: bool) -> list[Test]:
     """Prints the outcome of a part, and returns its tests."""
     seconds = time.monotonic() - job.started
     lines = job.log.read_text(errors="replace").splitlines()
@@ -146,7 +147,8 @@ def finish(job: Job, has_passed: bool) -> list[Test]:
         shown = [line for line in lines if line.startswith("skipped: ")]
     else:
         shown = [line for line in lines if not (PROGRESS.match(line) or PYTEST_PHASE.fullmatch(line))]
-        shown = [*shown[-FAILURE_LINES_MAX:], f"The command was: {job.part.command}", f"Its whole output: {job.log}"]
+        shown = shown[-FAILURE_LINES_MAX:]
+        shown += [f"The whole output: {job.log}", f"To repeat it: tests/tiers.py {tier} {job.part.name}"]
     count = f"{len(tests)} tests" if len(tests) > 1 else ""
     print(f"{job.part.name:18} {'ok' if has_passed else 'FAILED':6} {seconds:5.0f} s {count:>12}".rstrip())
     print("".join(f"    {line}\n" for line in shown), end="", flush=True)
@@ -167,17 +169,20 @@ def run(parts: list[Part], tier: str, directory: Path) -> list[Test]:
                     print(f"Building; the first time takes some minutes. The output goes to {job.log}.", flush=True)
             pid, status = os.wait()
             if ended := running.pop(pid, None):
-                tests += finish(ended, status == 0)
+                tests += finish(ended, tier, status == 0)
                 if status != 0 and ended.part.name == "build":
                     break
     except KeyboardInterrupt:
-        # The parts have got the signal too. pg_ctl waits until their servers are reaped, which happens here.
-        signal.signal(signal.SIGINT, signal.SIG_IGN)
-        with contextlib.suppress(ChildProcessError):
-            while running:
-                running.pop(os.wait()[0], None)
+        show_unfinished(running)
         sys.exit(130)
     return tests
+
+
+def show_unfinished(running: dict[int, Job]) -> None:
+    """Shows how far the running parts have come, in case one hangs."""
+    for job in running.values():
+        print(f"\n{job.part.name} was still running. The end of {job.log}:")
+        print(*job.log.read_text(errors="replace").splitlines()[-UNFINISHED_LINES_MAX:], sep="\n", flush=True)
 
 
 def summarize(tests: list[Test], tier: str, directory: Path, seconds: float) -> None:
@@ -203,8 +208,8 @@ def main(tier: str = "", *names: str) -> int:
     parts = [part for part in TIERS[tier] if not names or part.name.startswith(("build", *names))]
     os.chdir(Path(__file__).resolve().parent.parent)
     directory = Path("target/tiers", tier)
-    shutil.rmtree(directory, ignore_errors=True)
-    directory.mkdir(parents=True)
+    directory.mkdir(parents=True, exist_ok=True)
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
     # A server leaves its parent when it starts. It becomes a child of this process, so that its processor time counts.
     ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
     started = time.monotonic()

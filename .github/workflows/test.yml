@@ -22,3 +22,8 @@ jobs:
       - uses: taiki-e/install-action@nextest
       - run: git config --global --add safe.directory "$PWD"
       - run: .ci/run
+      - if: ${{ !success() }}
+        uses: actions/upload-artifact@v4
+        with:
+          name: tiers
+          path: target/tiers
