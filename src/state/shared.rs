@@ -440,7 +440,7 @@ pub fn hold_off(oid: pg_sys::Oid) -> bool {
     fence(Ordering::SeqCst);
     let pid = slot.worker_pid();
     if pid != 0 {
-        // SAFETY: SIGTERM to our own worker, which exits; PostgreSQL's statement waits until it is gone.
+        // SAFETY: SIGTERM to our own worker, which cancels its statement and exits.
         unsafe { libc::kill(pid as i32, libc::SIGTERM) };
     }
     true
