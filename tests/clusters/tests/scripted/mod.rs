@@ -93,6 +93,8 @@ impl Sites {
                 assert!(names.ends_with(':'), "unknown step: {step}");
                 for (name, site) in all.into_iter().filter(|(name, _)| names.contains(*name)) {
                     wrong.extend(statement(site, sql).await.map(|found| format!("{name}: {found}")));
+                    // Stamps of two sites within one millisecond are in any order.
+                    tokio::time::sleep(Duration::from_millis(1)).await;
                 }
             }
         }
