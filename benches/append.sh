@@ -9,7 +9,7 @@
 #   BENCH_QUICK=1      everything tiny, to see that it runs; the figures then mean nothing
 #
 # What always holds: two figures that are compared come from the same servers in the same run, their rounds interleaved;
-# no checkpoint or vacuum runs while something is measured. docs/benchmarks.md tells what each row is and why it is fair.
+# no checkpoint or vacuum runs while something is measured. docs/internals/benchmarks.md tells what each row is and why it is fair.
 # Results go to target/bench. Nothing else may load the machine meanwhile.
 set -euo pipefail
 cd "$(dirname "$0")/.."

@@ -13,7 +13,7 @@
 # What always holds: servers on one machine, gundb's two and two for each rival; those that are not measured are idle.
 # All replicate through a socket. What is appended while the other side is away is then caught up with: the time is that
 # from the first row that is visible there to the last, so that neither is charged for connecting.
-# docs/benchmarks.md tells what each row is and why it is fair. Results go to target/bench.
+# docs/internals/benchmarks.md tells what each row is and why it is fair. Results go to target/bench.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 

@@ -1,5 +1,5 @@
 -- What the benchmark measures with, in each database that it uses: the events to append, and plain tables to compare
--- with. docs/benchmarks.md says why they are made like this.
+-- with. docs/internals/benchmarks.md says why they are made like this.
 
 \set ON_ERROR_STOP on
 SET client_min_messages = warning;

@@ -27,10 +27,17 @@ def targets_of(path):
             yield os.path.normpath(os.path.join(os.path.dirname(path), link))
 
 
+def is_moved(path: str) -> bool:
+    """Returns whether a page only links to its new place. The book has a redirection for it, in book.toml."""
+    with open(path) as page:
+        return page.readline() == "# Moved\n"
+
+
 def missing(documents):
     chapters = set(targets_of(SUMMARY))
     linked = {target for chapter in chapters for target in targets_of(chapter) if target.endswith(".md")}
-    return [f"{path} is no chapter of {SUMMARY}" for path in sorted({*documents, *linked} - chapters - {SUMMARY})]
+    others = sorted({*documents, *linked} - chapters - {SUMMARY})
+    return [f"{path} is no chapter of {SUMMARY}" for path in others if not (os.path.exists(path) and is_moved(path))]
 
 
 def pages(into):

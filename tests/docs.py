@@ -5,7 +5,7 @@
     docs.py check FILE ...                      lists broken links between files, and blocks without a language, which
                                                 would be skipped
 
-tests/docs.sh calls it, and docs/contributing.md describes the conventions. Invariants: each block of SQL or shell is run
+tests/docs.sh calls it, and docs/internals/contributing.md describes the conventions. Invariants: each block of SQL or shell is run
 or says why not, and its complete output is compared.
 """
 

@@ -6,7 +6,7 @@
 #   docs.sh --show FILE ...       prints each block and its output
 #
 # Each document gets new servers, one per site, and its own working directory, which for a document in examples/
-# contains copies of its files. tests/docs.py parses and runs the documents, and docs/contributing.md describes how they
+# contains copies of its files. tests/docs.py parses and runs the documents, and docs/internals/contributing.md describes how they
 # specify what to run where. docs/reference.md is generated from the catalog by tests/reference.sql, and with it
 # docs/reference-internal.md. This script also checks that every function has a comment and a topic, and that each
 # document is a chapter of docs/SUMMARY.md. tests/manual.py generates docs/README.md, and checks paths and citations.
@@ -20,7 +20,7 @@ if [[ ${1-} == --accept || ${1-} == --show ]]; then
     mode=("$1")
     shift
 fi
-all=(README.md CHANGELOG.md SECURITY.md docs/*.md docs/how-to/*.md examples/*/*.md)
+all=(README.md CHANGELOG.md SECURITY.md docs/*.md docs/*/*.md examples/*/*.md)
 documents=("$@")
 ((${#documents[@]})) || documents=("${all[@]}")
 

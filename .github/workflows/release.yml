@@ -1,5 +1,5 @@
 # A tag vVERSION makes a draft release. Every step that builds or tests is a make target or a script of the project
-# (docs/contributing.md). The extension is built and tested on a machine of each architecture.
+# (docs/internals/contributing.md). The extension is built and tested on a machine of each architecture.
 name: release
 
 on:
