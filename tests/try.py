@@ -77,7 +77,7 @@ class Try(unittest.TestCase):
         output, _ = process.communicate("".join(["\\set ON_ERROR_STOP on\n", *blocks("sql"), alarms]), PATIENCE_SECONDS)
         self.assertEqual(process.returncode, 0, output)
         self.assertNotRegex(output, "ERROR|WARNING|gundb: ")
-        self.assertEqual(len(blocks("text")), 4)
+        self.assertEqual(len(blocks("text")), 3)
         rest = masked(output)
         for expected in map(masked, blocks("text")):
             self.assertIn(expected, rest, output)
