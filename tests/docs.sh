@@ -9,7 +9,7 @@
 # contains copies of its files. tests/docs.py parses and runs the documents, and docs/internals/contributing.md describes how they
 # specify what to run where. docs/reference.md is generated from the catalog by tests/reference.sql, and with it
 # docs/reference-internal.md. This script also checks that every function has a comment and a topic, and that each
-# document is a chapter of docs/SUMMARY.md. tests/manual.py generates docs/README.md, and checks paths and citations.
+# document is a chapter of docs/SUMMARY.md. tests/manual.py generates docs/README.md, and checks paths, citations and terms.
 #
 # GUNDB_BINARY is the path of the program gundb; the default is target/debug/gundb.
 set -euo pipefail

@@ -1,6 +1,6 @@
 """Checks the manual as a whole, and prints its number of words. tests/docs.sh calls it in the project's directory.
 
-manual.py [--accept] FILE ...     checks the source paths in these documents; --accept first writes docs/README.md
+manual.py [--accept] FILE ...     checks the paths and terms in these documents; --accept first writes docs/README.md
 """
 
 import re
@@ -11,6 +11,7 @@ from pathlib import Path
 CONTENTS = Path("docs/README.md")
 CODES = Path("crates/core/src/health/code.rs")
 TROUBLESHOOTING = Path("docs/troubleshooting.md")
+GLOSSARY = Path("docs/concepts.md")
 GENERATED_REFERENCES = {"reference.md", "reference-internal.md"}
 
 # Released versions cite these titles and paths in their messages, comments and files. Never remove one.
@@ -56,6 +57,7 @@ FOLDERS = ".ci .github benches clients crates docker docs examples fuzz packagin
 SOURCE_SUFFIXES = {".rs", ".sql", ".py", ".sh", ".proto", ".service", ".yaml", ".html"}
 # A path with a word in capitals, such as tests/sql/NAME.sql, is a pattern.
 PLACEHOLDER = re.compile(r"\b(?!README|SUMMARY)[A-Z]+\b")
+ITALICS = re.compile(r"(?<![*\w\\])\*(\w[^*]*?)\*(?![*\w])")
 
 
 def files_in(folder: Path) -> Iterator[Path]:
@@ -108,6 +110,27 @@ def missing_terms() -> Iterator[str]:
         yield from (f'docs/{page} lacks the usual term "{term}"' for term in terms if term not in text)
 
 
+def spelling(term: str) -> str:
+    """Returns a term without its link, in lower case, and with single spaces."""
+    return " ".join(re.sub(r"\[(.*?)\]\(.*?\)", r"\1", term).lower().split())
+
+
+def glossary() -> set[str]:
+    """Returns the terms in the first column of the glossary's tables, also with the endings -s and -es."""
+    cells = re.findall(r"^\| (.+?) \|.*\n(?!\|-)", GLOSSARY.read_text(), flags=re.M)
+    return {term + ending for cell in cells for term in spelling(cell).split(", ") for ending in ("", "s", "es")}
+
+
+def undefined_terms(document: Path, terms: set[str]) -> Iterator[str]:
+    """Yields the words in italics on a page for users that are no terms of the glossary."""
+    if document.is_relative_to("docs/internals") or document.name in GENERATED_REFERENCES:
+        return
+    prose = re.sub(r"```.*?```|<!--.*?-->|`[^`]*`", "", document.read_text(), flags=re.S)
+    for word in ITALICS.findall(prose):
+        if spelling(word) not in terms:
+            yield f'{document}: "{spelling(word)}" is in italics, but {GLOSSARY} lacks that term'
+
+
 def unexplained_codes() -> Iterator[str]:
     """Yields the codes of problems that have no entry in the troubleshooting page, and the entries without a code."""
     codes = set(re.findall(r'^    \w+ = "(\w+)", "', CODES.read_text(), flags=re.M))
@@ -124,6 +147,8 @@ def main(arguments: list[str]) -> int:
     files = [file for folder in FOLDERS for file in files_in(Path(folder))]
     pages = [page for page in Path("docs").rglob("*.md") if page.name not in GENERATED_REFERENCES]
     problems = [problem for document in documents for problem in missing_paths(document, files)]
+    terms = glossary()
+    problems += [problem for document in documents for problem in undefined_terms(document, terms)]
     problems += [*dead_citations(pages, files), *missing_terms(), *unexplained_codes()]
     if CONTENTS.read_text() != contents():
         problems.append(f"{CONTENTS} does not match docs/SUMMARY.md: make accept-docs TESTS={CONTENTS}")
