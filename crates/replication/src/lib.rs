@@ -52,7 +52,9 @@ pub use page_reader::read;
 pub use session::client_session::{ClientSession, Next, Received, Request, Response};
 pub use session::server_session::{Exchanged, ServerSession};
 pub use snapshot::{Coordinates, Snapshot};
-pub use store::{Cause, Identity, Links, Listener, NodeStore, Origin, SharedStore, Store, StoreError};
+pub use store::{
+    Cause, Identity, LinkKind, LinkState, Links, Listener, NodeStore, Origin, SharedStore, Store, StoreError,
+};
 // Earlier names.
 pub use {ClientSession as Caller, ServerSession as Called, import_bundle as take_in, open_buffered as open_kept};
 

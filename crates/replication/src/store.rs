@@ -10,7 +10,7 @@ use crate::replication_set::{Page, Query};
 use crate::reports::Reporter;
 use crate::session::receiver::{Delivery, Stage};
 use crate::signatures::Signer;
-use crate::{BundleBuffer, ConfiguredLink};
+use crate::{BundleBuffer, ConfiguredLink, LinkConfiguration};
 use gundb_core::apply::Verdict;
 use gundb_core::report::Link;
 use gundb_core::retention::Window;
@@ -40,6 +40,32 @@ pub struct Origin {
     /// Authors whose events the peer may bring. A peer that may bring any site's events may also define streams and
     /// types.
     pub accept: Accept,
+}
+
+/// The way in which a site and its peer reach each other.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LinkKind {
+    /// This site dials the peer.
+    Dialled,
+    /// The peer connects to this site.
+    Inbound,
+    /// A courier carries parcels.
+    Courier,
+}
+
+/// A link after a hello, after an exchange, or after a round of its courier.
+#[derive(Debug, Clone)]
+pub struct LinkState<'a> {
+    /// Name of the peer or grant.
+    pub peer: &'a str,
+    /// The kind of link.
+    pub kind: LinkKind,
+    /// This site's configuration.
+    pub configuration: &'a LinkConfiguration,
+    /// The peer's last hello, if one has come.
+    pub hello: Option<&'a Hello>,
+    /// The events that the peer has confirmed, if it has said so.
+    pub holds: Option<Clock>,
 }
 
 /// Called after each commit. It must not block.
@@ -192,6 +218,12 @@ pub trait NodeStore: BundleBuffer + Store<Error = StoreError> {
     fn note_links(&self, _: &[ConfiguredLink]) -> Result<(), StoreError> {
         Ok(())
     }
+
+    /// Notes what a peer takes and holds. It is called often, and need not be durable.
+    fn note_link_state(&self, _: LinkState<'_>) {}
+
+    /// Keeps those notes for other processes. It is called about once a second, and when the exchange ends.
+    fn save_link_states(&self) {}
 }
 
 /// Error of the storage backend, for people.

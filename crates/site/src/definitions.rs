@@ -5,8 +5,12 @@
 
 use std::collections::BTreeMap;
 
+use gundb_core::forget::Log;
 use gundb_core::json::Object;
-use gundb_core::{Json, Limits, STREAM_DECLARED, SiteId};
+use gundb_core::retention::RetainedLog;
+use gundb_core::sync::filter::system_stream;
+use gundb_core::{Event, Json, Limits, STREAM_DECLARED, SiteId};
+use serde::de::DeserializeOwned;
 
 /// Type of the events that define an event type.
 pub const EVENT_DEFINED: &str = "EventDefined";
@@ -100,6 +104,24 @@ impl SiteNames {
             self.0.insert(site, SiteName { name, is_own: site == by });
         }
     }
+}
+
+/// Returns the authors and the data of the definitions with a key and a type, in total order. Leaves out those that
+/// cannot be read.
+pub(crate) fn read_all<L: Log, T: DeserializeOwned>(
+    log: &L,
+    key: &str,
+    kind: &str,
+) -> Result<Vec<(SiteId, T)>, L::Error> {
+    let mut events = log.events_of_key(system_stream(), key, usize::MAX)?;
+    events.retain(|event| event.kind == kind);
+    events.sort_by(Event::cmp_total);
+    Ok(events.iter().filter_map(|event| Some((event.dot.site, serde_json::from_str(&event.data).ok()?))).collect())
+}
+
+/// Returns true if the definitions of a site count here.
+pub(crate) fn counts<L: RetainedLog>(log: &L, site: SiteId) -> Result<bool, L::Error> {
+    Ok(site == log.site() || log.is_definer(&site)?)
 }
 
 fn object(data: &str) -> Option<Object> {

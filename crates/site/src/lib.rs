@@ -9,6 +9,8 @@
 //! | `backend` | the interface of a site's storage |
 //! | [`definitions`] | the event types and the names of sites that are in force |
 //! | [`append`], [`revert`] | the checks of a new event; the plan of a revert |
+//! | [`delivery`] | the account of unsent and stranded events |
+//! | [`scopes`] | the groups of scopes, and what an invitation gives |
 //! | [`retention`] | setting a retention, accepting a gap, acknowledging for other sites |
 //! | [`dropping`] | moving the window of views, and deleting the events before it |
 //! | [`kept`] | views that keep what dropped events gave |
@@ -27,12 +29,14 @@ pub mod append;
 mod backend;
 pub mod cutting;
 pub mod definitions;
+pub mod delivery;
 pub mod dropping;
 pub mod kept;
 pub mod orders;
 pub mod retention;
 pub mod revert;
 pub mod revocations;
+pub mod scopes;
 mod step;
 mod timer;
 mod upkeep;

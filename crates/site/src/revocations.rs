@@ -2,7 +2,7 @@
 //!
 //! Invariant: sessions learn of a revocation even while the site cannot append.
 
-use gundb_trust::{Change, Keyring, late, revocation};
+use gundb_trust::{Change, Keyring, late, revocation, rights};
 
 use crate::Backend;
 
@@ -17,22 +17,23 @@ pub struct Revocations {
     pub is_unfinished: bool,
 }
 
-/// Reads the revocations, and tells other sites which of them count here. `known` is the last number of definitions.
+/// Reads the revocations, and tells other sites which of them count here. Restores changes of rights that
+/// have come back. `known` is the last number of definitions.
 pub fn read<B: Backend>(site: &mut B, known: usize) -> Result<Revocations, B::Error> {
     let definitions = site.in_snapshot(|| site.keys()?.definitions())?;
     if definitions.len() != known {
         site.review_sessions()?;
     }
     let found = Revocations { definitions: definitions.len(), ..Revocations::default() };
-    if !definitions.iter().any(revocation::is_revocation) {
+    if !definitions.iter().any(|event| revocation::is_revocation(event) || rights::is_change(event)) {
         return Ok(found);
     }
     if site.is_unconfirmed_copy()? {
         return Ok(Revocations { is_unfinished: true, ..found });
     }
-    let (has_revoked, ((), changes)) = site.in_snapshot(|| {
+    let (has_revoked, changes) = site.in_snapshot(|| {
         let keys = &*site.keys()?;
-        Ok((late::needs_review(keys)?, revocation::acknowledge(keys)?))
+        Ok((late::needs_review(keys)?, [revocation::acknowledge(keys)?.1, rights::restore(keys)?.1].concat()))
     })?;
     site.change_keys(changes).map(|()| Revocations { has_revoked, ..found })
 }

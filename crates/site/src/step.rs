@@ -9,7 +9,7 @@ use crate::dropping::{self, Deleted};
 use crate::orders::{self, Acknowledged, Terms, Work};
 use crate::retention::{self, Review};
 use crate::revocations::{self, Revocations};
-use crate::{Backend, kept};
+use crate::{Backend, delivery, kept};
 
 /// Pause while a stream's views wait for a cut. The last events that it needs may come without a definition.
 const AWAITED_CUT_MS: u64 = 1_000;
@@ -27,11 +27,14 @@ pub enum Duty {
     Retention,
     /// Deleting old events.
     Deletion,
+    /// Telling other sites what this one cannot pass on, and getting dropped events of its own back.
+    Delivery,
 }
 
 impl Duty {
     /// All duties, in the order in which they run.
-    pub const ALL: &[Duty] = &[Duty::Revocations, Duty::LateEvents, Duty::Orders, Duty::Retention, Duty::Deletion];
+    pub const ALL: &[Duty] =
+        &[Duty::Revocations, Duty::LateEvents, Duty::Orders, Duty::Retention, Duty::Deletion, Duty::Delivery];
 }
 
 /// The work of one transaction. Its text says what it does, in words that can follow "cannot".
@@ -70,6 +73,10 @@ pub enum Step {
     Delete { stream: String, events_max: u64 },
     /// [`Backend::end_run`], so that events of a stream can be deleted.
     EndRun { stream: String },
+    /// [`delivery::publish`]
+    ReviewDelivery,
+    /// [`delivery::end_run_if_needed`]
+    AskForOwnEvents,
 }
 
 /// The result of a [`Step`], which counts once its transaction has committed.
@@ -118,6 +125,8 @@ impl Step {
                 dropping::delete_some(site, stream, *events_max).map(Outcome::Deleted)
             }
             Step::EndRun { .. } => site.end_run().map(goes_on),
+            Step::ReviewDelivery => delivery::publish(site).map(Outcome::Pause),
+            Step::AskForOwnEvents => delivery::end_run_if_needed(site).map(Outcome::Pause),
         }
     }
 
@@ -137,6 +146,7 @@ impl Step {
             | Step::Acknowledge { .. } => Duty::Orders,
             Step::ReviewRetention | Step::MoveWindow { .. } => Duty::Retention,
             Step::Delete { .. } | Step::EndRun { .. } => Duty::Deletion,
+            Step::ReviewDelivery | Step::AskForOwnEvents => Duty::Delivery,
         }
     }
 }
@@ -156,6 +166,8 @@ impl fmt::Display for Step {
             }
             Step::AnswerRecall { .. } => f.write_str("answer a recall"),
             Step::Acknowledge { .. } => f.write_str("acknowledge"),
+            Step::ReviewDelivery => f.write_str("look for stranded changes"),
+            Step::AskForOwnEvents => f.write_str("get dropped events of this site back"),
             Step::ReviewRetention => f.write_str("look for old events"),
             Step::MoveWindow { stream } | Step::Delete { stream, .. } | Step::EndRun { stream } => {
                 write!(f, "drop old events of stream \"{stream}\"")

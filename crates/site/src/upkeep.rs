@@ -24,6 +24,10 @@ const LATE_EVENTS_REST_MIN: Duration = Duration::from_millis(200);
 const SEARCHES_AT_ONCE: usize = 50;
 /// Pause of retention after a failure, and while the site may not drop.
 const RETENTION_RETRY: Duration = Duration::from_secs(10);
+/// Longest rest of the account of delivery, however long it takes.
+const DELIVERY_REST_MAX: Duration = Duration::from_secs(60);
+/// Pause of that account after a failure.
+const DELIVERY_RETRY: Duration = Duration::from_secs(10);
 
 /// The process that runs a site's steps.
 pub trait Host {
@@ -66,6 +70,8 @@ pub struct Upkeep {
     deleting: VecDeque<String>,
     /// End of the rest after the last deletion, if others have work for the host.
     rested_if_busy: Duration,
+    /// True if the site has several links, so that any new event may be stranded at it.
+    may_relay: bool,
 }
 
 impl Upkeep {
@@ -79,6 +85,7 @@ impl Upkeep {
             with_open_orders: Vec::new(),
             deleting: VecDeque::new(),
             rested_if_busy: Duration::ZERO,
+            may_relay: false,
         }
     }
 
@@ -93,6 +100,9 @@ impl Upkeep {
         if self.revocations.has_revoked && !streams.is_empty() {
             self.wake(Duty::LateEvents);
         }
+        if self.may_relay && !streams.is_empty() {
+            self.wake(Duty::Delivery);
+        }
     }
 
     /// Notes that anything may have changed. The other duties follow from these.
@@ -100,6 +110,7 @@ impl Upkeep {
         self.wake(Duty::Revocations);
         self.wake(Duty::Orders);
         self.wake(Duty::Retention);
+        self.wake(Duty::Delivery);
     }
 
     /// Makes a duty due once it has rested.
@@ -147,6 +158,7 @@ impl Upkeep {
             Duty::Orders => self.carry_out_orders(host)?,
             Duty::Retention => self.move_windows(host)?,
             Duty::Deletion => self.delete(host)?,
+            Duty::Delivery => self.review_delivery(host)?,
         };
         let now = host.uptime();
         let took = now.saturating_sub(begun);
@@ -158,6 +170,7 @@ impl Upkeep {
             Duty::Orders if pause.is_zero() => Timer::rest(took, 1),
             Duty::Retention if pause.is_zero() => Timer::rest(took, 4),
             Duty::Orders | Duty::Retention => Timer::rest_after(took),
+            Duty::Delivery => Timer::rest(took, 50).clamp(Timer::PAUSE_MIN, DELIVERY_REST_MAX),
             Duty::Deletion => {
                 self.rested_if_busy = now + Timer::rest(took, 19);
                 Timer::rest(took, self.pace.rest_after_deleting)
@@ -275,6 +288,13 @@ impl Upkeep {
             self.wake(Duty::Deletion);
         }
         Ok(pause)
+    }
+
+    fn review_delivery<H: Host>(&mut self, host: &mut H) -> Result<Duration, H::Error> {
+        let pause = self.pause(host.run(&Step::AskForOwnEvents)?, DELIVERY_RETRY);
+        let reviewed = host.run(&Step::ReviewDelivery)?;
+        self.may_relay = !matches!(reviewed, Some(Outcome::Pause(None)));
+        Ok(pause.min(self.pause(reviewed, DELIVERY_RETRY)))
     }
 
     /// Deletes some events of the next stream. After a failure, the stream is left to the next review.

@@ -182,6 +182,9 @@ pub fn admit<K: Keyring>(keyring: &K, visitor: &PeerIdentity) -> Decided<Result<
     }
     admitted.recovery =
         lost.recovery(&register, Some(visitor.site), visitor.accepts_any && visitor.way != AuthMethod::Key);
+    if admitted.recovery == Recovery::None && !crate::rights::unapplied(keyring, &register)?.is_empty() {
+        admitted.recovery = Recovery::Withholding;
+    }
     if visitor.site == register.own || case.is_courier_bundle() {
         return Ok((Ok(admitted), Vec::new()));
     }

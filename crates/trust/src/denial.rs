@@ -49,7 +49,8 @@ impl Denial {
         Denial::new(DenialKind::Invalid, message)
     }
 
-    pub(crate) fn conflict(message: impl Into<String>) -> Denial {
+    /// Returns the denial of a call that does not fit the site's state.
+    pub fn conflict(message: impl Into<String>) -> Denial {
         Denial::new(DenialKind::Conflict, message)
     }
 

@@ -318,6 +318,7 @@ pub(crate) fn enrol<K: Keyring>(
         ));
     }
     let Invitation { terms, role, .. } = invitation;
+    let terms = crate::rights::present_terms(&register.rights, fingerprint, terms);
     let is_known = register.sites().contains(&site) || keyring.clock()?.iter().any(|head| head.site == site);
     let name = register.name_of(keyring, site)?;
     if site == register.own || is_known && register.key_of(site) != Some(*key) && name != terms.name {

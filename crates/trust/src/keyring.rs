@@ -9,6 +9,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use uuid::Uuid;
 
+use crate::rights::RightsChange;
 use crate::{Denial, Fingerprint, Invitation};
 
 /// Key of admissions and revocations in the system stream.
@@ -110,6 +111,8 @@ pub enum Change {
         /// True to allow it.
         is_allowed: bool,
     },
+    /// Give a role or a peer of a database these rights, if it exists.
+    Rights(RightsChange),
     /// Append reverts to a stream.
     Revert(StreamId, Vec<NewEvent>),
     /// Make open sessions ask again how their peers are to be treated.

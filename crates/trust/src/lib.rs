@@ -52,6 +52,7 @@ pub mod parcel;
 mod register;
 pub mod report;
 pub mod revocation;
+pub mod rights;
 mod roll;
 pub mod signatures;
 pub mod stored;
@@ -73,7 +74,7 @@ pub use keyring::{Change, DEFINITIONS_KEY, Decided, Keyring, noted_requirement, 
 pub use lost::Recovery;
 pub use own::{OwnKeys, draw_key, new_identity, own_keys, recovery_code};
 pub use register::{keeper, known_keys, site_of_peer, speaks_tls};
-pub use roll::{callers_getting, distrusting_inviter, has_answered, pushed_by_invited, roll};
+pub use roll::{Inviters, callers_getting, distrusting_inviter, has_answered, pushed_by_invited, roll};
 
 // Names up to version 0.3.4.
 #[doc(hidden)]

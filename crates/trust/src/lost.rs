@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::keyring::{json, parse, read_note};
 use crate::register::{Register, site_of_peer};
+use crate::rights::{RIGHTS_CHANGED, unapplied};
 use crate::signatures::Author;
 use crate::{Change, Decided, Denial, Keyring, arrears};
 
@@ -164,6 +165,18 @@ fn note_name(own: SiteId) -> String {
 /// Returns the treatment of the peer with this name, before its hello.
 pub fn recovery<K: Keyring>(keyring: &K, peer: &str, accepts_any: bool) -> Result<Recovery, K::Error> {
     let lost = Lost::read(keyring)?;
+    let has_rights = keyring.definitions()?.iter().any(|event| event.kind == RIGHTS_CHANGED);
+    let awaits_rights = has_rights && !unapplied(keyring, &Register::read(keyring)?)?.is_empty();
+    let recovery = recovery_of_events(keyring, &lost, peer, accepts_any)?;
+    Ok(if awaits_rights && !recovery.withholds() { Recovery::Withholding } else { recovery })
+}
+
+fn recovery_of_events<K: Keyring>(
+    keyring: &K,
+    lost: &Lost,
+    peer: &str,
+    accepts_any: bool,
+) -> Result<Recovery, K::Error> {
     if lost.holders.is_empty() {
         let collects = !accepts_any && arrears::are_collected_from(keyring, peer)?;
         return Ok(if collects { Recovery::Collecting } else { Recovery::None });

@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::keyring::{json, parse, peer_note, read_note};
 use crate::own::Secrets;
+use crate::rights::{RIGHTS_CHANGED, RightsChange, present_terms};
 use crate::signatures::policy::PeerSigning;
 use crate::{Change, Denial, DenialKind, Expected, Fingerprint, Key, Keyring, Terms};
 
@@ -159,6 +160,8 @@ pub(crate) struct Register {
     pub heard: Vec<Defined<Reference>>,
     /// The codes that this site has made and withdrawn.
     pub withdrawn_codes: Vec<Fingerprint>,
+    /// The changes of rights that this site and its former identities have made, in total order.
+    pub rights: Vec<(SiteId, RightsChange)>,
 }
 
 /// Returns the events of a type whose data can be parsed. Any site can write others.
@@ -182,7 +185,14 @@ impl Register {
             withdrawn: Vec::new(),
             heard: of_type(&events, HEARD),
             withdrawn_codes: Vec::new(),
+            rights: Vec::new(),
         };
+        let changes = of_type::<RightsChange>(&events, RIGHTS_CHANGED).into_iter();
+        register.rights =
+            changes.filter(|one| register.is_self(one.dot.site)).map(|one| (one.dot.site, one.data)).collect();
+        for Defined { data, .. } in register.admissions.iter_mut().filter(|_| !register.rights.is_empty()) {
+            data.terms = present_terms(&register.rights, data.invitation, data.terms.clone());
+        }
         let codes = of_type::<WithdrawnCode>(&events, CODE_WITHDRAWN).into_iter();
         register.withdrawn_codes =
             codes.filter(|code| register.is_self(code.dot.site)).map(|code| code.data.invitation).collect();
@@ -286,10 +296,15 @@ impl Register {
         self.admissions.iter().rev().filter(|admission| admission.counts)
     }
 
-    /// Returns the terms on which this site has admitted another.
-    pub fn terms_of(&self, site: SiteId) -> Option<&Terms> {
+    /// Returns this site's last admission of another.
+    pub fn admission_of(&self, site: SiteId) -> Option<&Admission> {
         let own = self.admitted().find(|admission| admission.data.site == site && self.is_self(admission.dot.site));
-        own.map(|admission| &admission.data.terms)
+        own.map(|admission| &admission.data)
+    }
+
+    /// Returns the present terms of a site that this one has admitted.
+    pub fn terms_of(&self, site: SiteId) -> Option<&Terms> {
+        self.admission_of(site).map(|admission| &admission.terms)
     }
 
     /// Returns the role that this site has made for another, unless a later code has replaced its password.

@@ -1,6 +1,6 @@
 //! The facts about other sites that forgetting takes from their keys.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::SiteId;
 use gundb_core::members::KnownSites;
@@ -44,6 +44,30 @@ pub fn distrusting_inviter<K: Keyring>(keyring: &K) -> Result<Option<SiteId>, K:
     let register = Register::read(keyring)?;
     let last = register.admitted().find(|one| one.data.site == register.own && !register.is_self(one.dot.site));
     Ok(last.filter(|admission| !admission.data.terms.accepts_any).map(|admission| admission.dot.site))
+}
+
+/// The site that has last invited each site.
+#[derive(Debug, Clone, Default)]
+pub struct Inviters(BTreeMap<SiteId, SiteId>);
+
+impl Inviters {
+    /// Reads the admissions, also those that do not count here. A code that only gives a key invites nobody.
+    pub fn read<K: Keyring>(keyring: &K) -> Result<Inviters, K::Error> {
+        let mut inviters = Inviters::default();
+        for admission in Register::read(keyring)?.admissions.iter().filter(|one| one.data.terms.has_way()) {
+            let (site, inviter) = (admission.data.site, admission.dot.site);
+            // A restored hub may get a new key from a site that it has invited.
+            if site != inviter && inviters.above(inviter).all(|other| other != site) {
+                inviters.0.insert(site, inviter);
+            }
+        }
+        Ok(inviters)
+    }
+
+    /// Returns the inviter of a site, that site's inviter, and so on.
+    pub fn above(&self, site: SiteId) -> impl Iterator<Item = SiteId> {
+        std::iter::successors(self.0.get(&site), |site| self.0.get(site)).copied()
+    }
 }
 
 /// Returns the sites that dial this one and may get a stream: by their invitations, or by one of these grants.

@@ -59,7 +59,7 @@ checks! {
     ForeignKeys = "foreign_keys",
     /// The answer of peers to a database that was restored, copied or promoted.
     Standing = "standing",
-    /// Tracked tables.
+    /// Tracked tables, and whether their changes reach the hub.
     Tables = "tables",
     /// Overlapping transactions in tracked tables, and the declared rules of applications.
     Conflicts = "conflicts",
@@ -91,11 +91,9 @@ impl Check {
 
     /// Returns true if edge nodes have the check too.
     pub fn is_at_edge(self) -> bool {
-        use Check::{Adoption, Durability, ForeignKeys, Lanes, Restore, Standing, Tables, Triggers, Version, Views};
-        !matches!(
-            self,
-            Version | Lanes | Restore | Triggers | Views | Durability | Adoption | ForeignKeys | Standing | Tables
-        ) && !matches!(self, Check::Conflicts | Check::Migrations)
+        use Check::{Adoption, Durability, ForeignKeys, Lanes, Restore, Standing, Triggers, Version, Views};
+        !matches!(self, Version | Lanes | Restore | Triggers | Views | Durability | Adoption | ForeignKeys | Standing)
+            && !matches!(self, Check::Conflicts | Check::Migrations)
     }
 
     /// Returns true if the check is about the exchange of events, in which a standby takes no part.

@@ -107,6 +107,9 @@ codes! {
     TableChoicesDiffer = "table_choices_differ", "Sites sum or exclude different columns of a table";
     ChangesUnsent = "changes_unsent", "No peer takes the changes of a table";
     ScopeNotSent = "scope_not_sent", "No peer sends a scope that this site holds";
+    RelayBlocked = "relay_blocked", "Another site cannot pass changes on";
+    OwnEventsMissing = "own_events_missing", "A table lacks changes that the site has made itself";
+    ScopesTooMany = "scopes_too_many", "There are more scopes than gundb is planned for";
     OldStreamHeld = "old_stream_held", "A table has gained scopes, but its old stream is still in use";
     ScopesBypassed = "scopes_bypassed", "A site writes a table without its scopes";
     ColumnMissing = "column_missing", "A table lacks columns that another site has";
@@ -211,7 +214,7 @@ impl Code {
         let is_of_link =
             matches!(self, PeerPaused | PeerUnreachable | PeerSilent | PeerRefusal | PeerBehind | PeerUnknown);
         is_of_link
-            || self == Code::FollowerStuck
+            || matches!(self, Code::FollowerStuck | Code::RelayBlocked)
             || matches!(self, SiteCutOff | SiteCritical | PeerClockSkewed | PeerTimeUnknown | Code::EventsUnreceived)
     }
 

@@ -140,6 +140,12 @@ impl Members {
     }
 }
 
+/// Returns the events that one site held at its last acknowledgement, without reading those of other sites.
+pub fn acknowledged_by<L: Log>(log: &L, site: SiteId) -> Result<Clock, L::Error> {
+    let Some(last) = Acknowledgement::last_of(log, site)?.into_iter().next() else { return Ok(Clock::new()) };
+    Ok(if was_restored(log, &last, &log.clock()?.of_site(site))? { Clock::new() } else { last.context })
+}
+
 /// Returns true if a site has written something later than an acknowledgement without knowing of it.
 fn was_restored<L: Log>(log: &L, last: &Acknowledgement, written: &Clock) -> Result<bool, L::Error> {
     let unseen = written.difference(&last.context);

@@ -37,6 +37,7 @@ pub mod options;
 mod overlap;
 mod row;
 pub mod schema;
+pub mod scope;
 mod slip;
 mod stage;
 mod unique;

@@ -264,6 +264,11 @@ impl ServerSession {
         self.session.as_ref().filter(|_| !self.awaits_holds()).map(|session| session.server.sender().receiver_has())
     }
 
+    /// Returns true while a bundle with events awaits its receipt.
+    pub fn has_in_flight(&self) -> bool {
+        self.session.as_ref().is_some_and(|session| session.server.sender().has_in_flight())
+    }
+
     /// Returns true while the client has not completed its abridged hello.
     pub fn awaits_holds(&self) -> bool {
         self.session.as_ref().is_some_and(|session| session.server.sender().awaits_holds())

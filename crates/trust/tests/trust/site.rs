@@ -84,7 +84,7 @@ impl Site {
                 }
                 Change::Revert(stream, reverts) => reverts.into_iter().for_each(|revert| self.append(stream, revert)),
                 Change::Name(name) => drop(self.names.insert(self.id, name)),
-                Change::Password { .. } | Change::Login { .. } | Change::ReviewSessions => {}
+                Change::Password { .. } | Change::Login { .. } | Change::Rights(_) | Change::ReviewSessions => {}
             }
         }
     }
