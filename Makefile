@@ -242,7 +242,7 @@ test-openapi: program ## The HTTP service against its OpenAPI file, by schemathe
 # --- random runs and benchmarks ---------------------------------------------------------------------------------------
 
 # Each kind, and its default number of seeds or lives.
-SIMS := protocol=20000 fleet=20000 tables=10000 forget=20000 signatures=20000 retention=40000 cuts=40000
+SIMS := protocol=20000 fleet=20000 tables=10000 forget=20000 signatures=20000 retention=40000 cuts=40000 delivery=5000
 STORMS := tables=1000 numbers=500 steps=500 scopes=500 fleet=300 production=200 years=200
 BENCHES := all instructions append replication tpcb queries tables scopes clashes edge import forget retention \
     self-check advice console growth epochs fleet rest
@@ -250,7 +250,7 @@ BENCHES := all instructions append replication tpcb queries tables scopes clashe
 kinds = $(foreach pair,$1,$(firstword $(subst =, ,$(pair))))
 count = $(patsubst $*=%,%,$(filter $*=%,$1))
 
-sim: sim-$(or $(KIND),protocol) ## The simulator on all cores: KIND=protocol (the default), fleet, tables, forget, signatures, retention or cuts (SEEDS=1000 for fewer, FROM=1)
+sim: sim-$(or $(KIND),protocol) ## The simulator on all cores: KIND=protocol (the default), fleet, tables, forget, signatures, retention, cuts or delivery (SEEDS=1000 for fewer, FROM=1)
 
 $(addprefix sim-,$(call kinds,$(SIMS))): sim-%:
 	@cargo run --release -p gundb-sim -- --$(patsubst protocol,matrix,$*) --from-seed $(or $(FROM),1) \

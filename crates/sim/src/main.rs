@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 
 use clap::{ArgGroup, Parser};
 use gundb_sim::{
-    Counts, Cut, Failed, Filters, Mutation, TraceLevel, cuts, fleet, forget, retention, run, run_quietly, shrink,
-    signatures, tables,
+    Counts, Cut, Failed, Filters, Mutation, TraceLevel, cuts, delivery, fleet, forget, retention, run, run_quietly,
+    shrink, signatures, tables,
 };
 
 /// A run mostly copies small clocks, names and events. With the system's allocator, a third of its time goes into
@@ -87,6 +87,12 @@ struct Arguments {
     /// Plant a fault in cuts, to see whether it is caught
     #[arg(long, value_name = "FAULT", requires = "cuts")]
     plant_in_cuts: Option<cuts::Mutation>,
+    /// Simulate changes that no link takes instead
+    #[arg(long, group = "kind")]
+    delivery: bool,
+    /// Plant a fault in the account of delivery, to see whether it is caught
+    #[arg(long, value_name = "FAULT", requires = "delivery")]
+    plant_in_delivery: Option<delivery::Mutation>,
 }
 
 /// Results of all seeds.
@@ -143,6 +149,9 @@ impl Arguments {
         if self.cuts {
             return cuts::run(seed, self.plant_in_cuts, self.trace).map_err(failed);
         }
+        if self.delivery {
+            return delivery::run(seed, self.plant_in_delivery, self.trace).map_err(failed);
+        }
         if self.forget {
             return forget::run(seed, self.plant_in_forgetting, self.trace).map_err(failed);
         }
@@ -158,8 +167,8 @@ impl Arguments {
     }
 
     fn tell_smaller(&self, failed: Failed) {
-        let is_protocol = !(self.tables || self.fleet || self.forget || self.signatures || self.retention || self.cuts);
-        if is_protocol && !self.trace && self.cut.is_none() {
+        let others = [self.tables, self.fleet, self.forget, self.signatures, self.retention, self.cuts, self.delivery];
+        if !others.contains(&true) && !self.trace && self.cut.is_none() {
             println!("{}", shrink(self.filters(), self.plant.unwrap_or_default(), failed));
         }
     }

@@ -13,6 +13,7 @@ use gundb_core::view::ReadEvent;
 use gundb_core::{Dot, Run, SiteId, StreamId};
 use gundb_replication::signatures::{SignedLog, Writes};
 use gundb_replication::{ConfiguredLink, Snapshot};
+use gundb_site::delivery::Peers;
 use gundb_site::kept::{KeptError, LocalView, Unfolded};
 use gundb_site::versions::Counts;
 use gundb_site::{Backend, ViewWindow};
@@ -69,6 +70,10 @@ impl Backend for Site {
     fn links(&self) -> Result<Vec<ConfiguredLink>, Failure> {
         let link = |name| ConfiguredLink { name, is_peer: true, push: Filter::all(), pull: Filter::all() };
         Ok(self.peering.iter().filter_map(|peering| Some(link(peering.peer.clone()?.0))).collect())
+    }
+
+    fn peers(&self) -> Result<Peers, Failure> {
+        Ok(Peers { own: [self.id].into(), links: self.links.clone(), is_database: true })
     }
 
     fn filters_of(&self, _: SiteId) -> Result<Vec<Filter>, Failure> {

@@ -211,9 +211,9 @@ impl RetainedLog for Site {
         Ok(BTreeMap::new())
     }
 
-    /// Only groups of scopes need the names, and the simulator has none.
     fn held_streams(&self) -> Result<Vec<String>, Failure> {
-        Ok(Vec::new())
+        let held = BTreeSet::from_iter(self.holds().origins().map(|(_, stream)| stream));
+        held.into_iter().filter_map(|stream| self.stored_stream(stream).transpose()).collect()
     }
 
     fn declared_streams(&self) -> Result<Vec<String>, Failure> {

@@ -1,4 +1,4 @@
-//! The site in memory that the simulations of a fleet, forgetting, signatures, retention and cuts share.
+//! The site in memory that the simulations of a fleet, forgetting, signatures, retention, cuts and delivery share.
 //!
 //! | file | contents |
 //! |---|---|
@@ -32,6 +32,7 @@ use gundb_core::{Chain, Clock, Dot, Event, Lane, LaneKey, Limits, Run, SiteId, S
 use gundb_replication::memory::{self, MemoryStore};
 use gundb_replication::signatures::Writes;
 use gundb_replication::{Identity, Store};
+use gundb_site::delivery::PeerLink;
 use gundb_trust::{Change, Code, DEFINITIONS_KEY, Decided, Invitation, Terms, Tool};
 use uuid::Uuid;
 
@@ -72,6 +73,8 @@ pub struct Site {
     pub known: KnownSites,
     /// Set if the site proves its key, admits its peers, and exchanges reports.
     pub peering: Option<Peering>,
+    /// The links as the last hellos have shown them, in a world that keeps the account of delivery.
+    pub links: Vec<PeerLink>,
     /// The fault that is planted in the check of signatures.
     pub mutation: Option<Mutation>,
     pub forgetting: Forgetting,
@@ -133,6 +136,7 @@ impl Site {
             ahead_ms: 0,
             known: KnownSites::default(),
             peering: None,
+            links: Vec::new(),
             mutation: None,
             forgetting: Forgetting::default(),
             retention: Retention::default(),
@@ -202,7 +206,7 @@ impl Site {
                 Change::ReviewSessions => state.session_reviews += 1,
                 Change::Revert(..) => unreachable!("reverts come by Backend::change_keys"),
                 // A site has its name from its number, and no roles.
-                Change::Name(_) | Change::Password { .. } | Change::Login { .. } => {}
+                Change::Name(_) | Change::Password { .. } | Change::Login { .. } | Change::Rights(_) => {}
             }
         }
     }
