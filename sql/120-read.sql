@@ -56,7 +56,15 @@ COMMENT ON FUNCTION gundb.stream_figures(text, regclass) IS
     'Returns the number of events in a stream (rows), those of the last 24 hours (today), and the size of its table '
     'with indexes (bytes). While another session locks the table, these are NULL, and problem says which session.';
 
+CREATE FUNCTION gundb.unsent_events() RETURNS TABLE (stream text, events bigint, oldest gundb.hlc, stays_here boolean)
+    LANGUAGE c STABLE PARALLEL UNSAFE ROWS 100 AS 'MODULE_PATHNAME', 'gundb_unsent_events';
+COMMENT ON FUNCTION gundb.unsent_events() IS
+    'Returns, for each stream, the number of this site''s events that no peer has confirmed, and the timestamp of the '
+    'first. stays_here: true if the filters of all links leave the stream out. A locked stream has no row, and neither '
+    'has any stream on a standby, or after a crash until a peer has answered.';
+
 CREATE VIEW gundb.stream AS
+    WITH unsent AS MATERIALIZED (SELECT * FROM gundb.unsent_events())
     SELECT t.name,
            gundb.stream_id(t.name) AS stream,
            t.relid::regclass AS "table",
@@ -64,7 +72,9 @@ CREATE VIEW gundb.stream AS
            f.rows,
            f.bytes,
            CASE WHEN f.rows > 0 THEN (f.bytes::numeric * f.today / f.rows)::bigint WHEN f.rows = 0 THEN 0 END AS bytes_a_day,
-           coalesce(f.problem, d.problem) AS problem
+           coalesce(f.problem, d.problem) AS problem,
+           (SELECT u.events FROM unsent u WHERE u.stream = t.name) AS unsent,
+           (SELECT pg_catalog.clock_timestamp() - u.oldest::timestamptz FROM unsent u WHERE u.stream = t.name) AS oldest_unsent
       FROM gundb.stream_table t
       LEFT JOIN gundb.declared_streams() d ON d.name = t.name
      CROSS JOIN LATERAL gundb.stream_figures(t.name, t.relid) f;

@@ -14,6 +14,13 @@ COMMENT ON COLUMN gundb.scope.events IS 'Number of its events.';
 COMMENT ON COLUMN gundb.scope.sent_to IS 'The peers that get it.';
 COMMENT ON COLUMN gundb.scope.taken_from IS 'The peers that may write it.';
 
+CREATE FUNCTION gundb.grant_scope(name text, scope text, withdraw boolean DEFAULT false) RETURNS void
+    LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_grant_scope';
+COMMENT ON FUNCTION gundb.grant_scope(text, text, boolean) IS
+    'Lets a site get and write one more scope, and leaves its other rights as they are. name: a site that this one has '
+    'invited, whether or not it has joined, or a peer. scope: a value of the scope column. withdraw: takes the scope '
+    'away instead; the site keeps the rows that it has.';
+
 CREATE TABLE gundb.old_stream (
     stream text        PRIMARY KEY,
     copied gundb.clock NOT NULL

@@ -134,6 +134,8 @@ COMMENT ON COLUMN gundb.stream.bytes IS 'Size of the table with its indexes, in 
 COMMENT ON COLUMN gundb.stream.bytes_a_day IS
     'Estimated growth in bytes a day: the events of the last 24 hours, at the stream''s average size.';
 COMMENT ON COLUMN gundb.stream.problem IS 'Why figures are NULL: the session that locks the table.';
+COMMENT ON COLUMN gundb.stream.unsent IS 'Number of this site''s events that no peer has confirmed; NULL if unknown.';
+COMMENT ON COLUMN gundb.stream.oldest_unsent IS 'Age of the oldest of those.';
 
 COMMENT ON COLUMN gundb.stream_table.name IS 'Name of the stream.';
 COMMENT ON COLUMN gundb.stream_table.relid IS 'Oid of its table.';

@@ -15,7 +15,7 @@ DECLARE
         begin_restore, close_history, compare, courier_export, courier_import, create_reducer_view, create_stream,
         create_view, define_event, detach_stream, dismiss_pending, drop_peer, drop_stream, end_restore,
         expect_contact, export_bundle, export_sealed_bundle, follow_schema, give_up_events, grant_admin, grant_daemon, grant_peer,
-        guard, guard_view, import_bundle, import_sealed_bundle, invite, join, known_streams, maintain, new_identity,
+        grant_scope, guard, guard_view, import_bundle, import_sealed_bundle, invite, join, known_streams, maintain, new_identity,
         note_peer, once, pause_peer, recovery_code, reset, restamp, restamp_events, restore_revoked, resume_peer,
         retire_site, review_conflicts, revoke_peer, revoke_site, revoked_events, served_peers, session_greet,
         set_peer_secret, set_retention, set_site_name, sign_of_life, site_key, stamp, sync_now, take_back_events, take_over,

@@ -6,3 +6,12 @@
 
 -- Do not use objects that somebody has put into the schema before. The setting ends with the script.
 SET LOCAL search_path TO pg_catalog, pg_temp;
+
+-- include 120-read.sql unsent_events
+-- replace 120-read.sql stream
+COMMENT ON COLUMN gundb.stream.unsent IS 'Number of this site''s events that no peer has confirmed; NULL if unknown.';
+COMMENT ON COLUMN gundb.stream.oldest_unsent IS 'Age of the oldest of those.';
+
+-- include 480-scopes.sql grant_scope
+
+-- include 995-privileges.sql

@@ -2,6 +2,7 @@
 
 use gundb_core::forget::FORGET_AFTER_MS;
 use gundb_core::limits::CLOCK_LEAD_MAX_MS;
+use gundb_core::tracked::scope::SCOPES_PLANNED_MAX;
 use gundb_core::{Json, Limits, self_check};
 use pgrx::guc::{GucContext, GucFlags, GucRegistry, GucSetting};
 use pgrx::pg_sys;
@@ -21,6 +22,7 @@ static AWAY: GucSetting<bool> = GucSetting::<bool>::new(false);
 static SHARE_DDL: GucSetting<Switch> = GucSetting::<Switch>::new(Switch::Auto);
 static RULE_TIMEOUT: GucSetting<i32> = GucSetting::<i32>::new(60_000);
 static ROW_WAIT: GucSetting<i32> = GucSetting::<i32>::new(2_000);
+static SCOPES_MAX: GucSetting<i32> = GucSetting::<i32>::new(SCOPES_PLANNED_MAX as i32);
 static KEEP_ALIVE: GucSetting<i32> = GucSetting::<i32>::new(60);
 static STREAM_SCHEMA: GucSetting<Option<CString>> = GucSetting::<Option<CString>>::new(Some(c"public"));
 
@@ -124,6 +126,11 @@ pub fn reconnect_max() -> Duration {
 /// Time for which arriving changes wait for a lock on a tracked table or its rows.
 pub fn row_wait() -> Duration {
     Duration::from_millis(ROW_WAIT.get().max(0) as u64)
+}
+
+/// Number of scopes in a group above which gundb warns.
+pub fn scopes_max() -> u64 {
+    SCOPES_MAX.get().unsigned_abs().into()
 }
 
 /// Returns whether rows may be changed away from their home.
@@ -296,6 +303,16 @@ pub fn register() {
         30_000,
         GucContext::Suset,
         GucFlags::UNIT_MS,
+    );
+    GucRegistry::define_int_guc(
+        c"gundb.scopes_max",
+        c"Sets the number of scopes in a group above which gundb warns.",
+        c"No write is refused for it.",
+        &SCOPES_MAX,
+        1,
+        i32::MAX,
+        GucContext::Sighup,
+        GucFlags::default(),
     );
     GucRegistry::define_int_guc(
         c"gundb.keep_alive",

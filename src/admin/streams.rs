@@ -97,8 +97,8 @@ fn warn_of_own_events(name: &str) -> Result<()> {
     }
     boundary::warning_with_hint(
         format!("this site lacks the events that it wrote to stream \"{name}\" before it dropped the stream"),
-        "They come back after the server's next start, from a peer with accept = any. Invited devices send only their \
-         own events: import a bundle of one after that start.",
+        "They come back by themselves from a peer with accept = any. Invited devices send only their own events: \
+         import a bundle of one after the server's next start.",
     )
 }
 

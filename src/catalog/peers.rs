@@ -26,16 +26,8 @@ pub struct Peer {
     pub is_paused: bool,
 }
 
-/// Permissions of sites that connect as a role.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Grant {
-    /// Streams that they may send.
-    pub push: Vec<String>,
-    /// Streams that they may receive.
-    pub pull: Vec<String>,
-    /// True if events of any site are accepted from them.
-    pub accepts_any: bool,
-}
+/// The rights of a role. Push and pull are seen from the site that connects.
+pub use gundb_trust::rights::Rights as Grant;
 
 const PEER: &str =
     "SELECT name, url, push, pull, accept = 'any', options::text, paused_since IS NOT NULL FROM gundb.peer";
@@ -208,6 +200,11 @@ const SESSION: &str = "EXECUTE ON FUNCTION gundb.session_hello(bytea)";
 /// Revokes a role's grant. Returns whether there was one. The role may have been dropped.
 pub fn delete_grant(role: &str) -> Result<bool> {
     peer_states::delete_states("s.role = $1", &[arg::text(role)])?;
+    end_grant(role)
+}
+
+/// Like [`delete_grant`], but keeps the status of the sites that connect as the role.
+pub fn end_grant(role: &str) -> Result<bool> {
     if find_role(role)?.is_some() {
         let statement = format!("REVOKE {SESSION} FROM {}", quote_identifier(role));
         as_owner(|| spi::connect(|spi| spi.run_once(&statement, Mode::Write).map(drop)))?;

@@ -105,3 +105,8 @@ pub fn site_if_any() -> Result<Option<SiteId>> {
         None => Ok(last_run()?.map(|(site, _)| site)),
     }
 }
+
+/// Returns this site and its former identities, as of now.
+pub fn own_sites() -> Result<std::collections::BTreeSet<SiteId>> {
+    spi::with_latest_snapshot(|| Ok(own_runs()?.into_iter().map(|(site, _)| site).chain(site_if_any()?).collect()))
+}

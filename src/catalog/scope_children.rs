@@ -97,6 +97,16 @@ pub fn count_references(table: Oid, Reference { parent, by, to }: &Reference, co
     Ok(as_table_owner(table, || spi::connect(count))?.unwrap_or(0).unsigned_abs())
 }
 
+/// Counts the rows of a table by the value of an expression, in which the table has the alias `c`.
+pub fn count_by_scope(table: Oid, expression: &str) -> Result<Vec<(Option<String>, u64)>> {
+    let statement =
+        format!("SELECT {expression} COLLATE \"C\", count(*) FROM {} c GROUP BY 1 ORDER BY 1", rows_label(table)?);
+    let counted = |row: spi::Row| Some((row.text(1), row.int8(2)?.unsigned_abs()));
+    as_table_owner(table, || {
+        spi::connect(|spi| Ok(spi.run_once(&statement, Mode::Read)?.iter().filter_map(counted).collect()))
+    })
+}
+
 /// A child and its parent, with quoted names.
 pub struct Kinship {
     pub child: Oid,

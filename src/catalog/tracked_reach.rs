@@ -1,45 +1,25 @@
-//! Changes of a tracked table that no peer takes.
+//! The filters of this site's links, as far as both ends have told them.
 
 use super::private::ask;
-use crate::catalog::{extension, read_unlogged, table_label};
+use crate::catalog::read_unlogged;
 use crate::error::Result;
-use crate::pg::datum::to_stored;
-use crate::pg::spi::{self, Mode, Row, arg};
+use crate::pg::spi::{Mode, Row};
+use gundb_core::SiteId;
 use gundb_core::sync::filter::Filter;
-use gundb_core::{Dot, SiteId};
-use pgrx::pg_sys::Oid;
 
-/// The filters of both ends of a link, as far as they are known here.
-pub struct LinkFilters {
-    pub peer: String,
-    pub site: Option<SiteId>,
-    /// The role as which the peer connects; None if this site dials it.
-    pub role: Option<String>,
-    pub accepts_any: bool,
-    /// This site's filters come first.
-    pub outward: Vec<Filter>,
-    pub inward: Vec<Filter>,
-}
+pub use gundb_site::delivery::PeerLink as LinkFilters;
 
-impl LinkFilters {
-    pub fn sends(&self, stream: &str) -> bool {
-        self.outward.iter().all(|filter| filter.matches(stream))
-    }
-
-    pub fn brings(&self, stream: &str) -> bool {
-        self.inward.iter().all(|filter| filter.matches(stream))
-    }
-}
-
+/// Returns the links without the clocks of their peers.
 pub fn link_filters() -> Result<Vec<LinkFilters>> {
     let statement = "
-        SELECT p.name, p.push, s.their_pull, p.pull, s.their_push, coalesce(s.site, c.site), NULL, p.accept = 'any'
+        SELECT p.name, p.push, s.their_pull, p.pull, s.their_push, coalesce(s.site, c.site), NULL, p.accept = 'any',
+               s.their_accept = 'own'
           FROM gundb.peer p LEFT JOIN gundb.peer_state s ON s.name = p.name AND s.role = ''
           LEFT JOIN gundb.contact c ON c.name = p.name AND c.role = ''
          UNION
         SELECT coalesce(nullif(c.name, c.site::text), c.site_name, c.name),
                coalesce(g.pull, t.pull), s.their_pull, coalesce(g.push, t.push), s.their_push, c.site, c.role,
-               coalesce(g.accept = 'any', t.accepts_any, false)
+               coalesce(g.accept = 'any', t.accepts_any, false), s.their_accept = 'own'
           FROM gundb.contact c LEFT JOIN gundb.peer_state s USING (name, role)
           LEFT JOIN gundb.peer_grant g ON g.role::text = c.role
           LEFT JOIN gundb.trust_note n ON n.name = 'site/' || c.name AND n.note->'terms' <> 'null'
@@ -54,6 +34,8 @@ pub fn link_filters() -> Result<Vec<LinkFilters>> {
             site,
             role,
             accepts_any: row.bool(8)?,
+            takes_only_own: row.bool(9).unwrap_or(false),
+            holds: None,
             outward: filters([2, 3]),
             inward: filters([4, 5]),
         })
@@ -66,48 +48,4 @@ pub fn peers_without_scopes() -> Result<Vec<SiteId>> {
     let statement = "SELECT site FROM gundb.peer_state WHERE software ~ '^gundb 0[.][0-4][.]'";
     let site = |row: Row| Some(SiteId(uuid::Uuid::from_bytes(row.uuid(1)?)));
     read_unlogged(|| ask(|spi| Ok(spi.run(statement, &[], Mode::Read, 0)?.iter().filter_map(site).collect())))
-}
-
-#[derive(Default)]
-pub struct ChangeCounts {
-    /// Changes that are not reverted, and reverts of earlier events.
-    pub in_force: u64,
-    /// Changes whose reverts are among the same events.
-    pub reverted: u64,
-}
-
-/// Counts the changes and reverts that follow these dots in their lanes.
-pub fn count_changes_after(history: Oid, dots: &[Dot]) -> Result<ChangeCounts> {
-    let statement = format!(
-        "WITH later AS (
-             SELECT e.id::text, e.key, CASE e.type WHEN $4 THEN e.meta->'reverts'->>0 END AS target
-               FROM unnest($1::uuid[], $2, $3) d (site, lane, seq) JOIN ONLY {history} e USING (site, lane)
-              WHERE e.seq > d.seq AND e.type IN ('Inserted', 'Updated', 'Deleted', $4)
-                -- Other sites settle the same clashes.
-                AND NOT e.meta ?| ARRAY[$5, $6]),
-         paired AS (
-             SELECT coalesce(target, id) AS id, min(key) AS key,
-                    bool_or(target IS NULL) AS has_change, bool_or(target IS NOT NULL) AS has_revert
-               FROM later GROUP BY 1)
-         SELECT count(*) FILTER (WHERE NOT has_change OR NOT has_revert AND NOT EXISTS (
-                    -- Another site's revert may have gone further than the change.
-                    SELECT FROM ONLY {history} r
-                     WHERE r.key = p.key AND r.type = $4 AND r.type <> 'Updated' AND r.meta->'reverts'->>0 = p.id
-                       AND NOT EXISTS (SELECT FROM ONLY {history} b WHERE b.key = r.key AND b.type <> 'Updated'
-                                          AND b.meta->'reverts'->>0 = r.id::text))),
-                count(*) FILTER (WHERE has_change AND has_revert)
-           FROM paired p",
-        history = table_label(history)?
-    );
-    let args = [
-        super::text_array_arg(Some(&Vec::from_iter(dots.iter().map(|dot| dot.site.0.to_string())))),
-        arg::array(extension()?.lane_type, dots.iter().map(|dot| Some(to_stored(dot.lane.to_bits()).into()))),
-        arg::array(pgrx::pg_sys::INT8OID, dots.iter().map(|dot| Some(dot.seq.cast_signed().into()))),
-        arg::text(gundb_core::fold::REVERTED),
-        arg::text(gundb_core::tracked::CLASH),
-        arg::text(gundb_core::tracked::CLOSES),
-    ];
-    let counts =
-        |row: Row| Some(ChangeCounts { in_force: row.int8(1)?.unsigned_abs(), reverted: row.int8(2)?.unsigned_abs() });
-    spi::connect(|spi| Ok(spi.run(&statement, &args, Mode::Read, 1)?.first().and_then(counts).unwrap_or_default()))
 }

@@ -76,12 +76,12 @@ pub fn unheard_peer() -> Result<Option<String>> {
     Ok(super::read_unlogged(|| select(statement, &[], |row| row.text(1)))?.pop())
 }
 
-/// Returns the entries in the server's table of locks, and the number for which it was made.
-pub fn lock_table_usage() -> Result<(i64, i64)> {
+/// Returns the locks in use, and the two factors of the server's allowance: locks for each session, and sessions.
+pub fn lock_table_usage() -> Result<(i64, i64, i64)> {
     let statement = "SELECT (SELECT count(*) FROM pg_lock_status()),
-                            current_setting('max_locks_per_transaction')::bigint
-                                * (current_setting('max_connections')::bigint + current_setting('max_prepared_transactions')::bigint)";
-    Ok(select(statement, &[], |row| row.int8(1).zip(row.int8(2)))?.pop().unwrap_or_default())
+                            current_setting('max_locks_per_transaction')::bigint,
+                            current_setting('max_connections')::bigint + current_setting('max_prepared_transactions')::bigint";
+    Ok(select(statement, &[], |row| Some((row.int8(1)?, row.int8(2)?, row.int8(3)?)))?.pop().unwrap_or_default())
 }
 
 /// A column, with the facts that say whether it may surprise at several sites.

@@ -64,11 +64,6 @@ pub fn invitation_for(name: &str) -> Result<Option<Invitation>> {
     find_invitation("name", name)
 }
 
-/// Returns the invitation for which a role was made.
-pub fn invitation_with_role(role: &str) -> Result<Option<Invitation>> {
-    if keeps_keys()? { find_invitation("role", role) } else { Ok(None) }
-}
-
 fn find_invitation(column: &str, value: &str) -> Result<Option<Invitation>> {
     let statement = &format!(
         "SELECT key, name, push, pull, accept = 'any', (pg_catalog.date_part('epoch', expires) * 1000)::bigint,

@@ -32,6 +32,15 @@ impl Role {
             following.author =
                 keyring::read(|keys| gundb_trust::site_of_peer(keys, &following.name))?.map(|site| site.0);
         }
+        // A site that joins behind a district names the district, but needs the dump and the steps of the hub.
+        if let Some(named) = role.following.as_ref().and(role.followed())
+            && let Some(hub) = role.beginner_instead_of(named).filter(|hub| *hub != own)
+            && catalog::SchemaProgress::read()?.is_none()
+            && keyring::read(gundb_trust::Inviters::read)?.above(named).any(|inviter| inviter == hub)
+            && let Some(following) = &mut role.following
+        {
+            (following.name, following.author) = (catalog::name_of_site(&hub)?, Some(hub.0));
+        }
         if role.followed().is_some_and(|author| role.has_succeeded(author)) {
             role.following = None;
         }

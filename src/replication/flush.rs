@@ -155,6 +155,8 @@ sql_function! {
         if let Some(why) = &why {
             let warning = Error::new(b"01000", format!("not in sync with peer \"{}\"; {why}", peer.name));
             boundary::warn_client(warning)?;
+        } else if is_done && let Some(stranded) = super::delivery::obstacle()? {
+            boundary::warn_client(Error::new(b"01000", "not everything was exchanged").detail(format!("{stranded}.")))?;
         }
         Ok(ret::bool(is_done && why.is_none()))
     }
@@ -199,7 +201,7 @@ pub fn wait_until_applied(peer: &Peer, timeout_ms: i64) -> Result<Option<String>
             Some(Some((answer, true)))
                 if !peer_holds(&(peer.name.clone(), String::new()), &of_peer, Some(&answer.clock))? =>
             {
-                let why = "it lacks events that it wrote and has dropped; they go back after its server's next start";
+                let why = "it lacks events that it wrote and has dropped; they go back once it has begun a new run";
                 obstacle = Some(why.to_owned());
                 return Ok(true);
             }
@@ -226,6 +228,6 @@ fn why_own_events_lack(peer: &Peer, theirs: &Clock, held: &Clock) -> Result<Opti
     let (streams, pull) = (as_owner(catalog::current_streams)?, as_owner(|| link_configuration::of_peer(peer))?.pull);
     let of_run = lacking.iter().filter(|last| last.lane.run().number() == running.run);
     let table = of_run.filter_map(|last| streams.by_id(last.stream)).find(|table| pull.matches(&table.name));
-    let why = "which this site wrote and has dropped; they come back after the server's next start";
+    let why = "which this site wrote and has dropped; they come back once its open transactions have ended";
     Ok(table.map(|table| format!("it has events of stream \"{}\", {why}", table.name)))
 }

@@ -140,6 +140,9 @@ sql_function! {
             holds: theirs.map(|theirs| theirs.clock),
             ..PeerStatusUpdate::default()
         })?;
+        if state == Some("connected") && !peer.url.starts_with("grpc") {
+            super::delivery::count_courier_sync(name)?;
+        }
         Ok(call.void())
     }
 }

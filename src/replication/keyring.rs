@@ -18,6 +18,7 @@ use gundb_core::forget::{Log, NewEvent, Progress, Record};
 use gundb_core::retention::refuse_final;
 use gundb_core::sync::filter::{Filter, system_stream};
 use gundb_core::{Clock, Dot, Event, SiteId, StreamId};
+use gundb_trust::rights::{Holder, Rights, RightsChange};
 use gundb_trust::{Change, DEFINITIONS_KEY, Decided, Denial, DenialKind, Fingerprint, Invitation, Keyring, revocation};
 use pgrx::pg_sys;
 use std::cell::OnceCell;
@@ -192,12 +193,24 @@ pub fn apply(changes: Vec<Change>) -> Result<()> {
         Change::Name(name) => catalog::name_site(&run::site()?, &name),
         Change::Password { role, verifier } => catalog::set_invited_password(&role, &verifier),
         Change::Login { role, is_allowed } => set_login(&role, is_allowed),
+        Change::Rights(change) => restore_rights(change),
         Change::Revert(stream, reverts) => revert(stream, reverts),
         Change::ReviewSessions => {
             transaction::with(|t| t.peers_changed = true);
             Ok(())
         }
     })
+}
+
+/// Gives a grant or a peer the rights that it had before a restore.
+fn restore_rights(RightsChange { of, rights }: RightsChange) -> Result<()> {
+    match (of, rights) {
+        (Holder::Role(role), Some(grant)) if catalog::find_role(&role)?.is_some() => catalog::set_grant(&role, &grant),
+        (Holder::Role(role), _) => catalog::end_grant(&role).map(drop),
+        (Holder::Peer(name), Some(Rights { push, pull, accepts_any })) => catalog::find_peer(&name)?
+            .map_or(Ok(()), |peer| catalog::update_peer(&catalog::Peer { push, pull, accepts_any, ..peer })),
+        _ => Ok(()),
+    }
 }
 
 /// Does not wait for the role's row, which a thief can keep locked by changing the password.

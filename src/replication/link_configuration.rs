@@ -49,7 +49,11 @@ pub fn within_scopes(patterns: &[String], peer: Option<&str>) -> Result<Filter> 
 
 /// Parses the patterns of incoming streams, and excludes the streams that this site has left.
 fn accepted(patterns: &[String], left: &[String]) -> Result<Filter> {
-    left_streams::restrict(filter(patterns)?, left).map_err(invalid)
+    // Nobody is to create an old stream again, so it is left out as by the configuration.
+    let scoped = if left.is_empty() { Vec::new() } else { catalog::scoped_tables(None)? };
+    let (old, left): (Vec<_>, Vec<_>) = left.iter().cloned().partition(|name| scoped.iter().any(|it| it.0 == *name));
+    let patterns = Vec::from_iter(patterns.iter().cloned().chain(old.iter().map(|name| format!("!{name}"))));
+    left_streams::restrict(filter(&patterns)?, &left).map_err(invalid)
 }
 
 fn invalid(why: FilterError) -> Failure {

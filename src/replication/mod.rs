@@ -11,6 +11,7 @@
 //! | file | contents |
 //! |---|---|
 //! | `peer` | adding, altering, dropping, pausing and granting peers |
+//! | `rights` | recording changes of grants and peers |
 //! | `url` | checks of a peer's URL |
 //! | `link_configuration` | streams exchanged with a peer |
 //! | `store` | this database as the engine in core sees it |
@@ -26,6 +27,7 @@
 //! | `courier` | bundles transported by other means |
 //! | `buffer` | imported bundles that arrived too early |
 //! | `status` | lag, waiting, statistics |
+//! | `delivery` | unsent and stranded events |
 //! | `flush` | waiting until events are applied, or on a disk |
 //! | `durability` | holding answers back until synchronous standbys have caught up |
 //! | `compare` | comparing the contents of this site and a peer |
@@ -38,6 +40,7 @@ mod buffer;
 pub mod compare;
 pub mod copy_detection;
 pub mod courier;
+pub mod delivery;
 pub mod durability;
 pub mod flush;
 pub mod gateway;
@@ -50,6 +53,7 @@ pub mod listening;
 pub mod peer;
 pub mod reports;
 mod restamp;
+pub mod rights;
 pub mod session;
 pub mod settings;
 pub mod signatures;

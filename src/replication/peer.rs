@@ -7,6 +7,7 @@ use crate::log::stamp;
 use crate::pg::boundary;
 use crate::pg::call::Call;
 use crate::replication::keyring;
+use crate::replication::rights;
 use crate::replication::url;
 use crate::sql_function;
 use crate::state::transaction;
@@ -166,10 +167,11 @@ fn object(options: &str) -> serde_json::Map<String, serde_json::Value> {
 
 /// Adds a peer, or replaces its configuration.
 pub fn put(peer: &Peer) -> Result<()> {
+    let before = catalog::find_peer(&peer.name)?;
     if !catalog::insert_peer(peer)? {
         catalog::update_peer(peer)?;
     }
-    Ok(())
+    rights::record_peer(before.as_ref(), peer)
 }
 
 /// Prepares for other sites. The first events are definitions, which need their table.
@@ -250,6 +252,7 @@ sql_function! {
         // A row that was deleted from gundb.peer by hand leaves its password behind.
         catalog::set_peer_secret(name, None)?;
         begin_peering()?;
+        rights::record_peer(None, &peer)?;
         Ok(call.void())
     }
 }
@@ -269,7 +272,7 @@ sql_function! {
             options: options(call, 5)?.map(|new| keeping_key(&new, &before.options)).unwrap_or(before.options),
             ..before
         };
-        catalog::update_peer(&peer)?;
+        put(&peer)?;
         changed();
         Ok(call.void())
     }
@@ -383,18 +386,48 @@ sql_function! {
             pull: call.required(patterns(call, 2, "pull")?, "pull")?,
             accepts_any: call.required(accepts_any(call, 3)?, "accept")?,
         };
+        refuse_accidental_scopes(role, former.as_ref(), &grant)?;
         warn_of_lost_relay(role, former.as_ref(), &grant)?;
-        warn_if_wider(role, former, &grant)?;
+        warn_if_wider(role, former.clone(), &grant)?;
         catalog::set_grant(role, &grant)?;
         begin_peering()?;
+        rights::record_grant(role, former.as_ref(), Some(&grant))?;
         Ok(call.void())
     }
 }
 
+/// Returns the present terms of the site for which an invitation has made a role.
+fn invited_terms(role: &str) -> Result<Option<gundb_trust::Terms>> {
+    let Some(name) = role.strip_prefix("gundb_") else { return Ok(None) };
+    if !catalog::keeps_keys()? || catalog::invitation_for(name)?.is_some_and(|code| code.role.is_none()) {
+        return Ok(None);
+    }
+    keyring::read(|keys| gundb_trust::rights::change_invited(keys, name, |_| ())).map(|(terms, _)| terms)
+}
+
+/// Raises an error if a grant makes a site a relay, and by the defaults of `push` and `pull` gives it all scopes.
+fn refuse_accidental_scopes(role: &str, former: Option<&Grant>, new: &Grant) -> Result<()> {
+    let Some(old) = former.cloned().or(invited_terms(role)?.map(|terms| terms.rights())) else { return Ok(()) };
+    let (tables, pull) = (catalog::scoped_tables(None)?, Filter::parse(&old.pull).unwrap_or_default());
+    let is_default = new.push == ["*"] && new.pull == ["*"];
+    if !is_default || !new.accepts_any || old.accepts_any || tables.iter().all(|(_, group)| pull.matches_group(group)) {
+        return Ok(());
+    }
+    let array = |patterns: &[String]| Vec::from_iter(patterns.iter().map(|it| catalog::quote_literal(it))).join(", ");
+    let hint = format!(
+        "To keep its scopes: SELECT gundb.grant_peer({}, ARRAY[{}]::text[], ARRAY[{}]::text[], 'any'); After that, this \
+         call gives it all.",
+        catalog::quote_literal(role),
+        array(&old.push),
+        array(&old.pull)
+    );
+    let message = format!("role \"{role}\" would get all scopes, since push and pull default to all streams");
+    Err(Error::new(state::WRONG_STATE, message).hint(hint).into())
+}
+
 /// Warns if a grant changes the streams of a relay, and by the default of `accept` also stops its relaying.
 fn warn_of_lost_relay(role: &str, former: Option<&Grant>, new: &Grant) -> Result<()> {
-    let code = catalog::invitation_with_role(role)?.map(|invitation| invitation.terms);
-    let code = code.map(|code| Grant { push: code.push, pull: code.pull, accepts_any: code.accepts_any });
+    let code = invited_terms(role)?.map(|terms| terms.rights());
     let is_lost = |old: &Grant| old.accepts_any && !new.accepts_any && (&old.push, &old.pull) != (&new.push, &new.pull);
     if !former.or(code.as_ref()).is_some_and(is_lost) {
         return Ok(());
@@ -405,8 +438,8 @@ fn warn_of_lost_relay(role: &str, former: Option<&Grant>, new: &Grant) -> Result
 
 /// Warns of each right that a grant gives to the role of an invitation beyond those that the role has now.
 fn warn_if_wider(role: &str, former: Option<Grant>, new: &Grant) -> Result<()> {
-    let Some(code) = catalog::invitation_with_role(role)?.map(|invitation| invitation.terms) else { return Ok(()) };
-    let former = former.unwrap_or(Grant { push: code.push, pull: code.pull, accepts_any: code.accepts_any });
+    let Some(code) = invited_terms(role)? else { return Ok(()) };
+    let former = former.unwrap_or(code.rights());
     let wider = |verb: &str, old: &[String], new: &[String]| {
         let only_loses = old.iter().filter(|pattern| pattern.starts_with('!') || new.contains(pattern)).eq(new);
         let is_within = only_loses || Filter::parse(new).ok()?.is_within(&Filter::parse(old).ok()?);
@@ -429,11 +462,13 @@ sql_function! {
     /// `revoke_peer(role)`
     fn gundb_revoke_peer(call) {
         let name = call.required(call.c_string(0), "role")?;
+        let former = catalog::grants()?.into_iter().find_map(|(role, grant)| (role == name).then_some(grant));
         if !catalog::delete_grant(name)? {
             catalog::role_of(name)?;
             let error = Error::new(state::UNDEFINED_OBJECT, format!("role \"{name}\" is not allowed to connect as a peer"));
             return Err(if catalog::has_invited()? { error.hint(INVITED) } else { error }.into());
         }
+        rights::record_grant(name, former.as_ref(), None)?;
         if catalog::has_invited()? {
             boundary::notice_with_hint("invited sites can still connect as this role, on the terms of their invitations", INVITED)?;
         }

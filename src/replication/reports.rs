@@ -177,7 +177,8 @@ sql_function! {
 /// Runs the health check `peers`.
 pub fn check_peers() -> Result<Finding> {
     surveyed(|own, held, known, gone| {
-        Ok(peers_finding(own, held, known, gone, Vec::from_iter(stopped_streams()?), Tool::Sql))
+        let obstacles = stopped_streams()?.into_iter().chain(super::delivery::courier_problems(&own.peers)?);
+        Ok(peers_finding(own, held, known, gone, obstacles.collect(), Tool::Sql))
     })?
 }
 

@@ -77,6 +77,8 @@ struct PeerSession {
     buffer_owner: String,
     note: PeerStatusUpdate,
     noted_ms: u64,
+    /// Time at which the status was last recorded because the peer had confirmed all that was sent.
+    rested_ms: u64,
     /// Time of the last pull that found no events left, in microseconds since 2000.
     emptied_at: i64,
 }
@@ -168,8 +170,7 @@ impl PeerSession {
         let accept = if grant.as_ref().is_some_and(|grant| grant.accepts_any) { Accept::Any } else { Accept::Own };
         let arrival = Arrival::new(&Database::default(), caller, (way, Some(&role_name)), accept);
         let arrival = arrival.map_err(|why| failure("hello", why))?;
-        let of_terms = |Terms { push, pull, accepts_any, .. }| Grant { push, pull, accepts_any };
-        let (theirs, invited) = (arrival.hello(), arrival.terms().cloned().map(of_terms));
+        let (theirs, invited) = (arrival.hello(), arrival.terms().map(Terms::rights));
         let grant = grant.or(invited.clone()).ok_or_else(|| internal("a site was let in without terms"))?;
         let (configuration, bound) =
             as_owner(|| Ok((link_configuration::of_grant(&grant, role)?, link_configuration::bound_streams(role)?)))?;
@@ -268,6 +269,7 @@ impl PeerSession {
             buffer_owner,
             note,
             noted_ms: 0,
+            rested_ms: 0,
             emptied_at: said_at,
         })
     }
@@ -287,6 +289,10 @@ impl PeerSession {
                     return Err(anew("the settings of the session have changed").into());
                 }
                 PeerKind::Inbound(_, Some(invited)) => as_owner(|| link_configuration::of_grant(invited, self.role))?,
+                // The rights of an invitation's role have moved to its site.
+                PeerKind::Inbound(role, None) if role.starts_with("gundb_") && !has_grant()? => {
+                    return Err(anew("the settings of the session have changed").into());
+                }
                 PeerKind::Inbound(_, None) => {
                     let (role, _, grant) = granted()?;
                     as_owner(|| link_configuration::of_grant(&grant, role))?
@@ -349,6 +355,7 @@ impl PeerSession {
     /// Returns the next bundle, if there is one, and processes a receipt of earlier ones.
     fn pull(&mut self, receipt: Option<&[u8]>) -> Result<Option<Vec<u8>>> {
         let (was_withheld, lacked_clock) = (self.server.withheld().is_some(), self.server.awaits_holds());
+        let was_in_flight = self.server.has_in_flight();
         self.listening.iter_mut().try_for_each(Listening::follow_streams)?;
         let pulled = self.server.pull(&Database::default(), receipt, run::now_ms());
         let bundle = pulled.map_err(|why| failure("receipt", why))?;
@@ -359,7 +366,12 @@ impl PeerSession {
         self.note.bytes_sent += bundle.as_ref().map_or(0, Vec::len) as u64;
         self.note.events_sent += self.server.take_exchanged().sent;
         // The peer may not call again soon.
-        if !was_withheld && self.server.withheld().is_some() || lacked_clock && !self.server.awaits_holds() {
+        let is_confirmed = was_in_flight && !self.server.has_in_flight();
+        let is_last = is_confirmed && run::now_ms().abs_diff(self.rested_ms) >= NOTE_EVERY_MS;
+        if is_last {
+            self.rested_ms = run::now_ms();
+        }
+        if is_last || !was_withheld && self.server.withheld().is_some() || lacked_clock && !self.server.awaits_holds() {
             self.note(true)?;
         }
         Ok(bundle)

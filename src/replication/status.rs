@@ -14,7 +14,7 @@ use crate::state::deferred::DeferredWork;
 use crate::state::{shared, transaction};
 use crate::{monitoring, sql_function};
 use gundb_core::sync::filter::{Filter, Flow};
-use gundb_core::{Clock, Dot, Hlc, Lane, SiteId, StreamId};
+use gundb_core::{Clock, Dot, Hlc, SiteId, StreamId};
 use pgrx::pg_sys;
 use std::collections::BTreeMap;
 
@@ -152,15 +152,15 @@ impl ExchangedStreams {
 }
 
 /// The events that this site holds, as far as its streams can be read now.
-struct Held {
-    clock: Clock,
-    tables: BTreeMap<StreamId, StreamTable>,
+pub struct Held {
+    pub clock: Clock,
+    pub tables: BTreeMap<StreamId, StreamTable>,
     /// Names of the streams that are locked, each with the reason.
-    locked: Vec<(String, String)>,
+    pub locked: Vec<(String, String)>,
 }
 
 impl Held {
-    fn read() -> Result<Held> {
+    pub fn read() -> Result<Held> {
         let mut held = Held { clock: Clock::new(), tables: BTreeMap::new(), locked: Vec::new() };
         for table in catalog::streams()? {
             match for_reading(table.table, Parts::Heads, Deadline::of_statement())? {
@@ -190,8 +190,9 @@ fn lags(ours: &Held, holds: &Clock, flows: &ExchangedStreams) -> Result<(BTreeMa
         }
         for &(lane, seq) in missing.lanes(site, stream) {
             let theirs = holds.get(site, stream, lane);
+            let first = first_stamp_from(table, &Dot { site, stream, lane, seq: theirs + 1 })?;
             lag.missing += seq - theirs;
-            lag.oldest = lag.oldest.into_iter().chain(stamp_of(table, &site, lane, theirs + 1)?).min();
+            lag.oldest = lag.oldest.into_iter().chain(first.map(|(_, stamp)| stamp)).min();
         }
     }
     for dot in only(holds, &|name, site| flows.is_taken(name, site)).difference(&ours.clock).iter() {
@@ -205,8 +206,8 @@ fn lags(ours: &Held, holds: &Clock, flows: &ExchangedStreams) -> Result<(BTreeMa
     Ok((lags, problem))
 }
 
-/// Returns an event's timestamp.
-fn stamp_of(table: &StreamTable, site: &SiteId, lane: Lane, seq: u64) -> Result<Option<Hlc>> {
+/// Returns the seq and the timestamp of the first stored event from a dot on.
+pub fn first_stamp_from(table: &StreamTable, &Dot { ref site, lane, seq, .. }: &Dot) -> Result<Option<(u64, Hlc)>> {
     // SAFETY: the relation is open for as long as the scan.
     unsafe {
         let relation = pg_sys::try_relation_open(table.table, pg_sys::AccessShareLock as i32);
@@ -216,7 +217,7 @@ fn stamp_of(table: &StreamTable, site: &SiteId, lane: Lane, seq: u64) -> Result<
         let event =
             Scan::begin(relation, relation::primary_key(relation)?, Visibility::Snapshot)?.event_from(site, lane, seq);
         pg_sys::relation_close(relation, pg_sys::NoLock as i32);
-        Ok(event.map(|event| event.hlc))
+        Ok(event.map(|event| (event.seq, event.hlc)))
     }
 }
 

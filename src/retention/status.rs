@@ -114,6 +114,7 @@ sql_function! {
             }
             gap => gap,
         };
+        let reason = if reason.is_some() { reason } else { crate::replication::delivery::obstacle()? };
         Ok(reason.map_or_else(|| call.null(), |reason| ret::text(&reason)))
     }
 }

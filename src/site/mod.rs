@@ -18,8 +18,8 @@ use crate::forget::{arrival, referring};
 use crate::log::{epoch, run};
 use crate::pg::attempt::LockTimeout;
 use crate::pg::{advisory, spi};
-use crate::replication::durability;
 use crate::replication::keyring::{self, Keys};
+use crate::replication::{delivery, durability};
 use crate::state::place::{self, Standing, standing};
 use crate::state::shared;
 use crate::view::table::ViewTable;
@@ -39,6 +39,7 @@ use gundb_core::view::ReadEvent;
 use gundb_core::{Dot, Run, SiteId, StreamId};
 use gundb_replication::ConfiguredLink;
 use gundb_replication::signatures::{SignedLog, Writes};
+use gundb_site::delivery::Peers;
 use gundb_site::kept::{LocalView, Unfolded};
 use gundb_site::versions::Counts;
 use gundb_site::{Backend, ViewWindow};
@@ -115,6 +116,10 @@ impl Backend for Site {
 
     fn links(&self) -> Result<Vec<ConfiguredLink>> {
         catalog::configured_links()
+    }
+
+    fn peers(&self) -> Result<Peers> {
+        delivery::peers()
     }
 
     fn filters_of(&self, site: SiteId) -> Result<Vec<Filter>> {

@@ -2,6 +2,7 @@
 //! beginning, what events call its columns, and which columns are summed or excluded.
 
 use crate::catalog;
+pub use crate::catalog::own_sites;
 use crate::error::Result;
 use crate::pg::spi;
 use crate::state::stream;
@@ -239,13 +240,6 @@ impl Declarations {
     pub fn ever_summed(&self) -> Vec<String> {
         self.configurations.iter().flat_map(|(_, one)| one.choices.sum.clone()).collect()
     }
-}
-
-/// Returns this site, and those that this database was before `new_identity`.
-pub fn own_sites() -> Result<BTreeSet<SiteId>> {
-    spi::with_latest_snapshot(|| {
-        Ok(catalog::own_runs()?.into_iter().map(|(site, _)| site).chain(catalog::site_if_any()?).collect())
-    })
 }
 
 /// Sets the choices for all sites whose table has this origin.

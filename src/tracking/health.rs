@@ -5,13 +5,14 @@ use crate::monitoring::may_quote;
 use crate::pg::call::ret;
 use crate::pg::scan::Visibility;
 use crate::pg::{partition, spi};
+use crate::replication::delivery;
 use crate::state::stream;
 use crate::tracking::declarations::own_sites;
 use crate::tracking::histories::{Histories, contested_parts, each_history, with_histories};
 use crate::tracking::options::health::Findings;
 use crate::tracking::partitions::hidden;
 use crate::tracking::table::{self, Part, Tracked};
-use crate::tracking::{blank, clashes, first, followers, keys, reach, refusal, scopes, stage};
+use crate::tracking::{blank, clashes, first, followers, keys, refusal, scopes, stage};
 use crate::view::build::clock_of;
 use crate::{catalog, sql_function};
 use gundb_core::SiteId;
@@ -66,8 +67,9 @@ fn all_problems() -> Result<Vec<Problem>> {
     for (group, mut tables) in groups {
         tables.sort_by(|a, b| a.stream.cmp(&b.stream));
         all.extend(scopes::gain::health::problems(&group, &tables)?);
-        all.extend(tables.iter().find(|it| it.is_divided()).map_or(Ok(Vec::new()), |it| scopes::health::problems(it))?);
+        all.extend(tables.iter().find(|it| it.is_divided()).map_or(Ok(None), |it| scopes::health::problems(it))?);
     }
+    all.extend(delivery::problems()?);
     all.extend(of_options.finish()?);
     crate::tracking::schema::drift::problems(&mut all)?;
     Ok(all)
@@ -148,7 +150,6 @@ fn problems(
     }
     let writers = BTreeSet::from_iter(clock.iter().map(|head| Some(head.site).filter(|site| !own.contains(site))));
     of_options.of_table(tracked, &label, writers.len())?;
-    found.extend(reach::problem(tracked, &clock)?);
     column_problems(tracked, &label, found)?;
     sequence_problems(tracked, &label, found)?;
     let others = tracked.declarations.layouts(tracked.declarations.origin).map(|(site, _)| *site);

@@ -3,17 +3,14 @@
 
 use crate::catalog;
 use crate::error::{Error, Result, state};
-use crate::pg::{boundary, spi};
+use crate::pg::boundary;
 use crate::replication::settings;
 use crate::state::shared;
-use crate::tracking::declarations::own_sites;
 use crate::tracking::first;
 use crate::tracking::links::{CHECK_EVERY, is_sent_to_nobody};
+use crate::tracking::schema::rules::Rules;
 use crate::tracking::table::Tracked;
-use gundb_core::health::{Code, Problem};
-use gundb_core::{Clock, Dot, SiteId, quantity};
 use pgrx::PgLogLevel;
-use pgrx::pg_sys::Oid;
 use std::time::Instant;
 
 const REMEDY: &str = "Add the table's stream to push here, or in gundb.grant_peer at the peer. If this site is only to \
@@ -40,35 +37,11 @@ pub fn before_write(tracked: &Tracked) -> Result<()> {
     boundary::report(PgLogLevel::WARNING, warning.hint(REMEDY))
 }
 
-/// Returns true if other sites have the table, and the filters of all links keep this site's changes from them.
+/// Returns true if other sites have the table, and the filters of all links keep this site's changes from them. The
+/// hub has its own changes already.
 fn is_cut_off(tracked: &Tracked) -> Result<bool> {
     Ok(tracked.declarations.scoping.is_none()
         && !tracked.declarations.layouts_of_others(tracked.declarations.origin)?.is_empty()
-        && is_sent_to_nobody(&tracked.stream)?)
-}
-
-/// Returns the problem of changes that no peer takes, and that are not reverted. `held` is the history's clock.
-pub fn problem(tracked: &Tracked, held: &Clock) -> Result<Option<Problem>> {
-    let own = own_sites()?;
-    if !held.iter().any(|head| own.contains(&head.site)) || !is_cut_off(tracked)? {
-        return Ok(None);
-    }
-    let label = catalog::quoted_table(tracked.table)?;
-    let written = held.restrict(|site, _| own.contains(&site));
-    let count = unsent(tracked.stream_table()?, &written, &taken(|_| true)?)?.in_force;
-    let message = format!("Table {label} has {} that no peer takes.", quantity(count, "change"));
-    Ok((count > 0).then(|| Problem::warning(Code::ChangesUnsent, message).figure("changes", count).advise(REMEDY)))
-}
-
-/// Returns the events that any of some peers is known to have.
-pub fn taken(counts: impl Fn(Option<SiteId>) -> bool) -> Result<Clock> {
-    let peers = catalog::held_by_peers()?.into_iter().filter(|peer| counts(peer.site));
-    Ok(peers.fold(Clock::new(), |taken, peer| taken.join(&peer.holds)))
-}
-
-/// Counts the changes in some lanes of a history that are not taken.
-pub fn unsent(history: Oid, lanes: &Clock, taken: &Clock) -> Result<catalog::ChangeCounts> {
-    let after =
-        Vec::from_iter(lanes.iter().map(|head| Dot { seq: taken.get(head.site, head.stream, head.lane), ..head }));
-    spi::as_table_owner(history, || catalog::count_changes_after(history, &after))
+        && is_sent_to_nobody(&tracked.stream)?
+        && !Rules::read(&catalog::qualified_name(tracked.table)?.schema)?.may_begin())
 }

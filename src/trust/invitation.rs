@@ -9,10 +9,12 @@ use crate::pg::boundary;
 use crate::pg::call::ret;
 use crate::replication::keyring::{self, decide};
 use crate::replication::link_configuration;
+use crate::replication::rights;
 use crate::replication::{peer, url};
 use crate::settings;
 use crate::sql_function;
 use crate::state::transaction;
+use crate::trust::scopes;
 use gundb_core::limits::NAME_BYTES_MAX;
 use gundb_transport::url::{PeerUrl, with_user, with_user_of};
 use gundb_trust::{Code, Denial, Expected, Invitation, Invite, Joining, Namesake, Terms, password_verifier};
@@ -23,11 +25,21 @@ const VALID_MS_MAX: u64 = 36_500 * Invitation::VALID_MS;
 sql_function! {
     /// `invite(name, address, push, pull, accept, valid)`
     fn gundb_invite(call) {
-        let (terms, address) = usual(call.required(call.text(0), "name")?, call.text(1))?;
+        let name = call.required(call.text(0), "name")?;
+        peer::check_name(name)?;
+        // The code is the newer word.
+        rights::fold_grant(name)?;
+        let (terms, address) = usual(name, call.text(1))?;
         let (push, pull) = (peer::patterns(call, 2, "push")?, peer::patterns(call, 3, "pull")?);
-        let terms = terms.with(push, pull, peer::accepts_any(call, 4)?);
+        let is_asked = pull.is_some();
+        let mut terms = terms.with(push, pull, peer::accepts_any(call, 4)?);
+        scopes::cast(&mut terms)?;
         let valid_ms = call.arg(5).map(|valid| interval_ms(Some(valid), "valid")).transpose()?;
-        Ok(ret::text(&Code::Invite(invite(terms, address, valid_ms.map(i64::unsigned_abs))?).reveal()))
+        let invite = invite(terms.clone(), address, valid_ms.map(i64::unsigned_abs))?;
+        if invite.name != invite.inviter_name {
+            scopes::describe(&terms, is_asked)?;
+        }
+        Ok(ret::text(&Code::Invite(invite).reveal()))
     }
 }
 
@@ -37,7 +49,6 @@ fn is_courier(url: &str) -> bool {
 
 /// Returns the default terms for a name, and the address that is given or the default one.
 fn usual(name: &str, address: Option<&str>) -> Result<(Terms, Option<String>)> {
-    peer::check_name(name)?;
     let address = address.map(str::to_owned);
     if let Some(Peer { name, url, push, pull, accepts_any, .. }) = catalog::find_peer(name)?
         && is_courier(&url)
@@ -72,7 +83,9 @@ fn invite(mut terms: Terms, address: Option<String>, valid_ms: Option<u64>) -> R
         return Err(Error::new(state::NAME_TOO_LONG, format!("role name \"{role}\" is too long")).into());
     }
     let (role, address) = (as_role.is_some().then_some(role.as_str()), as_role.or(address));
-    address.as_deref().map(url::parse).transpose()?;
+    if let Some(PeerUrl::Postgres(target)) = address.as_deref().map(url::parse).transpose()? {
+        scopes::refuse_wider_role(&terms, &target.user)?;
+    }
     let (courier, line) =
         (address.as_ref().filter(|url| is_courier(url)), address.as_ref().filter(|url| !is_courier(url)));
     let usual_ms = if courier.is_some() { Invitation::VALID_BY_COURIER_MS } else { Invitation::VALID_MS };

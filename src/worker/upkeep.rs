@@ -29,6 +29,7 @@ pub struct Upkeep {
     duties: gundb_site::Upkeep,
     worker: Worker,
     forget_after_ms: u64,
+    peers_generation: u32,
     scopes_with_news: BTreeSet<StreamId>,
 }
 
@@ -43,6 +44,7 @@ impl Upkeep {
             duties: gundb_site::Upkeep::new(PACE),
             worker: Worker { started: now, cutter: Cutter::default() },
             forget_after_ms: settings::forget_after_ms(),
+            peers_generation: 0,
             scopes_with_news: BTreeSet::new(),
         }
     }
@@ -62,6 +64,12 @@ impl Upkeep {
         let is_changed = core::mem::replace(&mut self.forget_after_ms, forget_after_ms) != forget_after_ms;
         if is_changed || mine.deferred(DeferredWork::Orders).may_exist() {
             self.duties.wake(Duty::Orders);
+        }
+        // Only dropping a stream raises the floor of lanes. If its events come again, this site's own are missing.
+        let may_lack_own = mine.lane_floor() > 0 && !self.scopes_with_news.is_empty();
+        let generation = mine.peers_generation();
+        if core::mem::replace(&mut self.peers_generation, generation) != generation || may_lack_own {
+            self.duties.wake(Duty::Delivery);
         }
         // A scope that is granted later comes without a definition, and its rows wait for its cut.
         let scopes = core::mem::take(&mut self.scopes_with_news);
@@ -116,6 +124,6 @@ fn is_ready_for(duty: Duty) -> Result<bool> {
     Ok(match duty {
         Duty::Revocations | Duty::LateEvents => catalog::keeps_keys()?,
         Duty::Orders => catalog::forgets()? && !catalog::is_being_restored()?,
-        Duty::Retention | Duty::Deletion => catalog::retains()? && !catalog::is_being_restored()?,
+        Duty::Retention | Duty::Deletion | Duty::Delivery => catalog::retains()? && !catalog::is_being_restored()?,
     })
 }

@@ -80,7 +80,8 @@ fn track_schema(arguments: &Arguments) -> Result<Vec<Attempt>> {
     let mut rules = Rules::read(schema)?;
     rules.choose(arguments.skip.clone(), arguments.tables.is_none(), arguments.begins, &tables)?;
     let is_named = |table: &SchemaTable| arguments.tables.is_some() && arguments.concerns(table);
-    let scopes = ScopePlan::make(schema, &tables, is_named, &rules, &arguments.options, &arguments.each)?;
+    let mut scopes = ScopePlan::make(schema, &tables, is_named, &rules, &arguments.options, &arguments.each)?;
+    scopes.count(&tables, arguments.dry_run)?;
     let is_held_up = scopes.is_held_up();
     dry_run |= is_held_up;
     scopes.warn(&tables, arguments.dry_run)?;
@@ -90,7 +91,7 @@ fn track_schema(arguments: &Arguments) -> Result<Vec<Attempt>> {
     }
     let each = declare::for_each_table(schema, &scopes.each, dry_run)?;
     let mut forecast = Forecast::new(&tables);
-    let (mut budget, parents) = (LockBudget::default(), Parents::read(schema)?);
+    let (mut budget, parents) = (LockBudget::beside(scopes.locks), Parents::read(schema)?);
     let (mut attempts, mut differing) = (BTreeMap::new(), Vec::new());
     let mut last_notice = Instant::now();
     let mut order = parents.order(&tables);

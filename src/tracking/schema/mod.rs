@@ -9,6 +9,7 @@
 //! | `arrival` | histories that the worker is about to store |
 //! | `rules` | the site that begins tables, and the tables that stay local |
 //! | `scope_plan`, `scope_forecast` | the scopes that a call gives, and the tables that it refuses for lack of them |
+//! | `scope_census` | the numbers of scopes, of invalid ones, and of rows that no peer gets |
 //! | `request` | the options for one table |
 //! | `outcome` | the attempt to track one table, and its result |
 //! | `parents` | the order of the attempts, by foreign keys |
@@ -27,6 +28,7 @@ mod outcome;
 mod parents;
 mod request;
 pub mod rules;
+mod scope_census;
 mod scope_forecast;
 mod scope_plan;
 pub mod surprises;

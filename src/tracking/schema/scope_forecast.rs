@@ -72,16 +72,19 @@ fn may_bring_rows(table: Oid) -> Result<bool> {
     if let Some(tracked) = table::find(table)? {
         return Ok(tracked.scoping().is_none());
     }
-    let is_readable = catalog::may_own(table)?
-        && !catalog::has_row_security(table)?
-        && partition::tree(table)?.into_iter().all(|one| partition::try_lock(one, AccessShareLock));
-    Ok(!is_readable || !catalog::is_empty(table)?)
+    Ok(catalog::has_row_security(table)? || !is_readable(table)? || !catalog::is_empty(table)?)
+}
+
+/// Returns true if the caller may count the rows of a table, and need not wait for that.
+pub fn is_readable(table: Oid) -> Result<bool> {
+    Ok(catalog::may_own(table)?
+        && partition::tree(table)?.into_iter().all(|one| partition::try_lock(one, AccessShareLock)))
 }
 
 /// Counts the rows whose foreign keys lead into a scope that is not their own.
 pub fn warn_of_references(choices: &Choices, tables: &[SchemaTable]) -> Result<()> {
-    let is_readable = |table: &&SchemaTable| catalog::may_own(table.oid).unwrap_or(false);
-    let tables = Vec::from_iter(tables.iter().filter(is_readable));
+    let is_own = |table: &&SchemaTable| catalog::may_own(table.oid).unwrap_or(false);
+    let tables = Vec::from_iter(tables.iter().filter(is_own));
     for table in tables.iter().filter(|table| choices.0.get(&table.name).is_some_and(|it| it.is_ok())) {
         for reference in catalog::references_of(table.oid)? {
             let Some(parent) = tables.iter().find(|other| other.oid == reference.parent) else { continue };
@@ -101,7 +104,7 @@ pub fn warn_of_references(choices: &Choices, tables: &[SchemaTable]) -> Result<(
 }
 
 /// Returns the expression for the scope of a table's row with this alias; None if it gets no scopes.
-fn scope_of(choices: &Choices, tables: &[&SchemaTable], name: &str, alias: &str) -> Result<Option<String>> {
+pub fn scope_of(choices: &Choices, tables: &[&SchemaTable], name: &str, alias: &str) -> Result<Option<String>> {
     Ok(match choices.0.get(name) {
         Some(Ok(Choice::Column { name, .. })) => Some(format!("{alias}.{}::text", quote_identifier(name))),
         Some(Ok(Choice::Child { parent, by, to })) => {

@@ -5,6 +5,7 @@ use crate::error::{Error, Result, state};
 use crate::tracking::options::definitions;
 use crate::tracking::schema::outcome::Refusal;
 use crate::tracking::schema::rules::Rules;
+use crate::tracking::schema::scope_census;
 use crate::tracking::schema::scope_forecast;
 use crate::tracking::scopes::choice::{Choice, Choices, Doubt};
 use crate::tracking::scopes::gain::switch;
@@ -22,6 +23,8 @@ pub struct ScopePlan {
     pub is_first: bool,
     /// The options for each table that are to be kept. A schema has scopes once these have `scope`.
     pub each: TableOptions,
+    /// The locks that the new scopes take.
+    pub locks: i64,
 }
 
 impl ScopePlan {
@@ -58,6 +61,7 @@ impl ScopePlan {
         let mut choices = Choices::make(&shared, options, &each.clone().or(&before), is_first)?;
         let (mut gaining, names_tables) = (Vec::new(), tables.iter().any(&is_named));
         for table in shared {
+            refuse_slash(&mut choices, table, options.get(&table.name))?;
             let Some((tracked, verdict)) = table::find(table.oid)?.zip(choices.0.get_mut(&table.name)) else {
                 continue;
             };
@@ -75,7 +79,15 @@ impl ScopePlan {
                 None => gaining.push((tracked, matches!(choice, Choice::Child { .. }))),
             }
         }
-        Ok(ScopePlan { choices, gaining, is_first, each })
+        Ok(ScopePlan { choices, gaining, is_first, each, locks: 0 })
+    }
+
+    /// Counts the scopes of the rows, which may refuse tables.
+    pub fn count(&mut self, tables: &[SchemaTable], is_dry_run: bool) -> Result<()> {
+        if self.choices.0.values().flatten().any(|choice| *choice != Choice::Everywhere) && !self.is_held_up() {
+            self.locks = scope_census::take(&mut self.choices, tables, is_dry_run)?;
+        }
+        Ok(())
     }
 
     /// Returns true if the call must change nothing, since tables would get scopes while others are in doubt.
@@ -121,4 +133,18 @@ impl ScopePlan {
         scope_forecast::warn_of_loose_children(&self.choices, tables)?;
         if is_dry_run { scope_forecast::warn_of_references(&self.choices, tables) } else { Ok(()) }
     }
+}
+
+/// Refuses a table for all sites whose stream has a slash, since the filters of scopes would keep it from them.
+fn refuse_slash(choices: &mut Choices, table: &SchemaTable, options: Option<&TableOptions>) -> Result<()> {
+    let Some(verdict @ Ok(Choice::Everywhere)) = choices.0.get_mut(&table.name) else { return Ok(()) };
+    let stream = options.and_then(|options| options.stream.clone());
+    if !catalog::is_tracked(table.oid)?
+        && stream.map_or_else(|| catalog::stream_name_of_table(table.oid), Ok)?.contains('/')
+    {
+        let fix = serde_json::json!({ &table.name: { "scope": false, "stream": table.name.replace('/', "_") } });
+        let why = "the name of its stream has a slash, so sites with scopes would not get it".to_owned();
+        *verdict = Err(Doubt { why, fix: Some(fix.to_string()) });
+    }
+    Ok(())
 }

@@ -5,15 +5,13 @@ use crate::error::Result;
 use crate::pg::call::ret;
 use crate::pg::datum;
 use crate::pg::scan::Visibility;
-use crate::sql_function;
-use crate::tracking::schema::drift::list;
-use crate::tracking::scopes::streams::{hub_of, is_hub};
-use crate::tracking::scopes::upstream::Upstream;
+use crate::tracking::scopes::streams::is_hub;
 use crate::tracking::table::{self, Tracked};
 use crate::view::build::clock_of;
 use crate::view::online_build::with_stream;
+use crate::{settings, sql_function};
+use gundb_core::Clock;
 use gundb_core::health::{Code, Problem};
-use gundb_core::{Clock, quantity};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
@@ -48,32 +46,22 @@ fn held(part: &Tracked) -> Result<Clock> {
     with_stream(part.stream_table()?, |_, stream| clock_of(stream, Visibility::Snapshot))
 }
 
-/// Returns the problems of the scopes of a table's group.
-pub fn problems(tracked: &Tracked) -> Result<Vec<Problem>> {
-    if is_hub(tracked)? {
-        return Ok(Vec::new());
+/// Returns the problem of a group with more scopes than are accepted, at its hub.
+pub fn problems(tracked: &Tracked) -> Result<Option<Problem>> {
+    let Some(group) = tracked.scoping().map(|scoping| &scoping.group) else { return Ok(None) };
+    let (streams, accepted) = (catalog::current_streams()?, settings::scopes_max());
+    let count = streams.iter().filter(|stream| catalog::group_of(&stream.name) == Some(group)).count() as u64;
+    if count <= accepted || !is_hub(tracked)? {
+        return Ok(None);
     }
-    let upstream = Upstream::toward(hub_of(tracked)?)?;
-    let (links, peer) = (&upstream.links, upstream.noun());
-    let (mut found, mut stale) = (Vec::new(), Vec::new());
-    for part in if links.is_empty() { Vec::new() } else { tracked.parts()? } {
-        let name = part.stream_name();
-        stale.extend((!links.iter().any(|link| link.brings(name))).then(|| name.to_owned()));
-        if !links.iter().any(|link| link.sends(name)) {
-            let count = upstream.count_unsent(part.stream_table()?, &held(&part)?)?;
-            let message = format!("Scope {name} has {} that no {peer} takes.", quantity(count, "change"));
-            let problem = Problem::warning(Code::ChangesUnsent, message).about(name).figure("changes", count);
-            found.extend((count > 0).then(|| problem.advise("Let a peer take it again, or revert these changes.")));
-        }
-    }
-    found.extend(stale.first().map(|first| {
-        let message = format!("No {peer} sends {}, so those rows are not updated here.", list(&stale));
-        let drop = format!("SELECT gundb.drop_stream({});", catalog::quote_literal(first));
-        Problem::warning(Code::ScopeNotSent, message)
-            .about_all(&stale)
-            .command("Have that granted, or remove each by", drop)
-    }));
-    Ok(found)
+    let message = format!(
+        "Group {group} has {count} scopes, but gundb.scopes_max is {accepted}. Each takes tables, locks and lanes."
+    );
+    let more = (count * 5 / 4).next_multiple_of(100);
+    let accept = format!("ALTER SYSTEM SET gundb.scopes_max = {more};");
+    let problem = Problem::warning(Code::ScopesTooMany, message).about(group).figure("scopes", count);
+    let problem = problem.advise("Check that the scope column names places, such as shops, and not persons.");
+    Ok(Some(problem.command("To accept so many, run", accept).command("Then run", "SELECT pg_reload_conf();")))
 }
 
 /// Returns the problem of events in the own stream of a table with scopes. `held` is its clock.

@@ -8,14 +8,16 @@ use crate::error::{Error, Result, state};
 use crate::pg::scan::Visibility;
 use crate::pg::spi::with_latest_snapshot;
 use crate::pg::{advisory, boundary, partition};
+use crate::replication::{delivery, keyring};
 use crate::tracking::capture::write_all;
 use crate::tracking::scopes::streams::{hub_of, hub_of_untracked};
-use crate::tracking::scopes::upstream::Upstream;
 use crate::tracking::unfinished::refuse_unfinished;
-use crate::tracking::{merge, part, reach};
+use crate::tracking::{merge, part};
 use crate::view::build::clock_of;
 use crate::view::online_build::with_stream;
 use gundb_core::{Clock, SiteId, StreamId, quantity};
+use gundb_site::delivery::count_changes;
+use gundb_trust::Inviters;
 use pgrx::PgLogLevel;
 use pgrx::pg_sys::{self, Oid};
 
@@ -31,22 +33,25 @@ pub fn before(name: &str, history: Oid, acknowledged_by: fn(SiteId) -> Result<Cl
     write_all()?;
     let held = with_stream(history, |_, stream| clock_of(stream, Visibility::Latest))?;
     with_latest_snapshot(|| {
-        let upstream = Upstream::toward(parts.first().map_or_else(|| hub_of_untracked(&table_stream), hub_of)?)?;
-        let (scope, own) = (Scope { name, history }, held.restrict(|site, _| upstream.own.contains(&site)));
-        let Some(hub) = upstream.hub else {
+        let peers = delivery::peers()?;
+        let hub = parts.first().map_or_else(|| hub_of_untracked(&table_stream), hub_of)?;
+        let taken = peers.toward(hub, &keyring::read(Inviters::read)?).confirmed();
+        let (scope, own) = (Scope { name }, held.restrict(|site, _| peers.own.contains(&site)));
+        let Some(hub) = hub.filter(|hub| !peers.own.contains(hub)) else {
             if !parts.is_empty() {
-                scope.refuse_loss(&own, &upstream.taken, "No peer is known to have them.")?;
+                scope.refuse_loss(&own, &taken, "No peer is known to have them.")?;
             }
             return scope.warn_at_hub(&held);
         };
-        let at_hub = reach::taken(|site| site == Some(hub))?.join(&acknowledged_by(hub)?);
+        let of_hub = peers.links.iter().filter(|link| link.site == Some(hub)).flat_map(|link| &link.holds);
+        let at_hub = of_hub.fold(acknowledged_by(hub)?, |all, holds| all.join(holds));
         let detail = format!(
             "Those of this site must have reached a peer toward the hub, and all others the hub itself, site {}. The \
              hub tells that by its link or by gundb.acknowledge(), and takes them from a relay only with accept => \
              'any'. If it is lost, let another site begin tables.",
             catalog::name_of_site(&hub)?
         );
-        scope.refuse_loss(&held.restrict(|site, _| site != hub), &own.meet(&upstream.taken).join(&at_hub), &detail)
+        scope.refuse_loss(&held.restrict(|site, _| site != hub), &own.meet(&taken).join(&at_hub), &detail)
     })?;
     parts.iter().try_for_each(merge::remove_all)?;
     catalog::delete_late_rows_in(StreamId::of_name(name))?;
@@ -55,7 +60,6 @@ pub fn before(name: &str, history: Oid, acknowledged_by: fn(SiteId) -> Result<Cl
 
 struct Scope<'a> {
     name: &'a str,
-    history: Oid,
 }
 
 impl Scope<'_> {
@@ -65,7 +69,7 @@ impl Scope<'_> {
             let message = format!("cannot drop \"{}\", because {unsent} may be lost", self.name);
             Err(Error::new(state::WRONG_STATE, message).detail(detail).hint(hint).into())
         };
-        let changes = reach::unsent(self.history, lanes, safe)?;
+        let changes = keyring::read(|keys| count_changes(keys.log()?, lanes, safe))?;
         if changes.in_force > 0 {
             let hint = "Exchange the scope once more. Revert only those changes that no site is to keep.";
             return refuse(quantity(changes.in_force, "change"), hint);

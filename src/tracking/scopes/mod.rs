@@ -10,7 +10,6 @@
 //! | `streams` | the tables of the streams, and the right to write them |
 //! | `appenders` | events of rows, each on its way into its part |
 //! | `children` | the column `gundb_scope` |
-//! | `upstream` | the links that lead to the hub |
 //! | `strays`, `cascade` | children whose parent is in another scope; foreign keys that would change them |
 //! | `gain` | scopes for a table that is tracked already |
 //! | `leave` | `drop_stream` |
@@ -26,4 +25,3 @@ pub mod health;
 pub mod leave;
 pub mod strays;
 pub mod streams;
-mod upstream;

@@ -1,0 +1,46 @@
+//! Writes grants and peers, and [records](gundb_trust::rights) their changes once any table has scopes.
+
+use crate::catalog::{self, Grant, Peer};
+use crate::error::Result;
+use crate::replication::keyring;
+use gundb_trust::rights::{Holder, Rights, RightsChange};
+
+fn record(of: Holder, rights: Option<Rights>) -> Result<()> {
+    if !catalog::keeps_keys()? || catalog::scoped_tables(None)?.is_empty() {
+        return Ok(());
+    }
+    let change = RightsChange { of, rights };
+    keyring::decide(|_| Ok(((), change.record())))
+}
+
+/// Records that a role's grant is now this one.
+pub fn record_grant(role: &str, before: Option<&Grant>, grant: Option<&Grant>) -> Result<()> {
+    if before == grant { Ok(()) } else { record(Holder::Role(role.to_owned()), grant.cloned()) }
+}
+
+/// Records the filters of a peer that is new or changed.
+pub fn record_peer(before: Option<&Peer>, peer: &Peer) -> Result<()> {
+    let rights =
+        |peer: &Peer| Rights { push: peer.push.clone(), pull: peer.pull.clone(), accepts_any: peer.accepts_any };
+    if before.map(rights) == Some(rights(peer)) {
+        return Ok(());
+    }
+    record(Holder::Peer(peer.name.clone()), Some(rights(peer)))
+}
+
+/// Moves the grant of an invitation's role to the invited site, so that a later word about that site replaces it.
+pub fn fold_grant(name: &str) -> Result<()> {
+    let role = format!("gundb_{name}");
+    let Some((_, grant)) = catalog::grants()?.into_iter().find(|(other, _)| *other == role) else { return Ok(()) };
+    // Dumps have no invitations.
+    if catalog::invitation_for(name)?.is_some_and(|code| code.role.as_ref() != Some(&role)) {
+        return Ok(());
+    }
+    let replace = |rights: &mut Rights| *rights = grant.clone();
+    let is_invited = keyring::decide(|keys| gundb_trust::rights::change_invited(keys, name, replace))?.is_some();
+    if is_invited || catalog::invitation_for(name)?.is_some() {
+        catalog::end_grant(&role)?;
+        record_grant(&role, Some(&grant), None)?;
+    }
+    Ok(())
+}
