@@ -156,6 +156,9 @@ impl From<redb::Error> for Error {
             }
             redb::Error::PreviousIo => Error::new(Kind::Storage, "the store was closed after a disk error")
                 .hint("Free some space or repair the disk, then open the store again."),
+            redb::Error::Io(error) if error.kind() == std::io::ErrorKind::UnexpectedEof => {
+                Error::damaged("its file ends too early, as after a copy that did not finish")
+            }
             redb::Error::Io(error) => error.into(),
             other => Error::new(Kind::Storage, other.to_string()),
         }

@@ -105,6 +105,38 @@ fn damaged_stream_name_is_reported() {
     assert!(told > 0);
 }
 
+#[test]
+fn store_that_was_cut_short_says_so() {
+    let directory = tempdir().unwrap();
+    let store = directory.path().join("store");
+    says(gundb(&store, &["init", "--name", "boat"]));
+    let file =
+        fs::read_dir(&store).unwrap().flatten().find(|file| file.file_name().to_string_lossy().ends_with(".redb"));
+    let (path, whole) = file.map(|file| (file.path(), fs::read(file.path()).unwrap())).unwrap();
+    for length in [100, 4096, whole.len() / 2] {
+        fs::write(&path, &whole[..length]).unwrap();
+        let (_, complaint) = ended(&gundb(&store, &["status"]).output().unwrap());
+        assert!(complaint.contains("damaged") && !complaint.contains("buffer"), "{length}: {complaint}");
+    }
+}
+
+#[test]
+fn reader_is_not_refused_while_writers_come_and_go() {
+    let directory = tempdir().unwrap();
+    let store = directory.path().join("store");
+    says(gundb(&store, &["init", "--name", "boat"]));
+    std::thread::scope(|scope| {
+        let writer = scope.spawn(|| {
+            for _ in 0..150 {
+                let _ = Edge::open(&store, Options::default()).and_then(Edge::close);
+            }
+        });
+        while !writer.is_finished() {
+            Edge::open_to_read(&store, Options::default()).unwrap();
+        }
+    });
+}
+
 struct Mounted(TempDir);
 
 impl Mounted {
@@ -178,6 +210,21 @@ fn full_disk_is_reported_and_acknowledged_events_survive() {
     says(gundb(&store, &["append", "s", "B"]));
     says(gundb(&store, &["verify"]));
     assert_eq!(says(gundb(&store, &["--json", "read", "s"])).lines().count(), held + 1);
+}
+
+#[test]
+fn lazy_append_that_a_full_disk_loses_fails() {
+    let Some(disk) = Mounted::new("3m") else { return };
+    let (store, directory) = (disk.store(), tempdir().unwrap());
+    says(gundb(&store, &["init", "--name", "boat"]));
+    says(gundb(&store, &["stream", "create", "s"]));
+    let lines = directory.path().join("lines");
+    fs::write(&lines, format!("{{\"type\": \"A\", \"data\": \"{}\"}}\n", "x".repeat(900)).repeat(400)).unwrap();
+    let append =
+        || gundb(&store, &["--durability", "lazy", "append", "s", "--lines", lines.to_str().unwrap()]).output();
+    let succeeded = (0..20).take_while(|_| append().unwrap().status.success()).count();
+    assert_eq!(says(gundb(&store, &["--json", "read", "s"])).lines().count(), succeeded * 400);
+    assert_eq!(ended(&append().unwrap()).0, 7);
 }
 
 /// Library that replaces the program's wall clock with one near 1970.

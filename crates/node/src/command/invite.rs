@@ -11,9 +11,13 @@ use crate::command::forget::parse_duration;
 use crate::command::peers::file;
 use crate::command::{Context, schema, table, warn};
 use crate::error::Result;
-use crate::peers::invite::{InviteOptions, invite};
+use crate::peers::invite::{InviteOptions, invite, remarks};
 use crate::peers::peer;
+use crate::peers::scopes;
 use crate::site::postgres::connection::{Connection, Value};
+use gundb_core::tracked::scope;
+use gundb_site::scopes::Remark;
+use gundb_transport::postgres::link::NOTICE;
 
 /// Modules of white around a QR code, which readers need.
 const QUIET_ZONE: i32 = 4;
@@ -32,8 +36,8 @@ pub struct Invite {
     /// Streams that the device may get [default: as before, or all]
     #[arg(long, value_delimiter = ',')]
     pull: Option<Vec<String>>,
-    /// Scopes that the device may get and send, beside all streams without a scope
-    #[arg(long, value_delimiter = ',', value_name = "VALUES", value_parser = parse_scope, conflicts_with_all = ["push", "pull"])]
+    /// Scopes that the device may get and send, beside all streams without a scope. Write \, for a comma in a value
+    #[arg(long, value_name = "VALUES", conflicts_with_all = ["push", "pull"])]
     scope: Vec<String>,
     /// Accept only the device's own events from it, or those of any site [default: as before, or own]
     #[arg(long, value_parser = ["any", "own"])]
@@ -58,21 +62,16 @@ pub struct Invite {
     qr: bool,
 }
 
-/// A pattern would grant more than it seems to.
-fn parse_scope(value: &str) -> std::result::Result<String, &'static str> {
-    let is_valid = !value.is_empty() && !value.contains(['/', '*']);
-    is_valid.then(|| value.to_owned()).ok_or("give a value of the scope column, without / or *")
-}
-
 impl Invite {
     pub fn run(mut self, context: &mut Context) -> Result<()> {
         if !self.scope.is_empty() {
-            let scopes = self.scope.iter().map(|value| format!("*/{value}"));
-            self.pull = Some(["*", "!*/*"].map(str::to_owned).into_iter().chain(scopes).collect());
+            let streams = || Ok(context.read()?.streams()?.into_iter().map(|stream| stream.name).collect());
+            let values = self.scope.iter().map(|list| scopes::split(list, streams)).collect::<Result<Vec<_>>>()?;
+            self.pull = Some(scope::patterns(values.iter().flatten().map(String::as_str)));
             self.push = self.pull.clone();
         }
         if self.schema {
-            schema::publish(context, &table::connect(context)?, &self.schema_skip)?;
+            schema::offer(context, &table::connect(context)?, &self.schema_skip)?;
             self.pull.iter_mut().for_each(|patterns| patterns.push(SCHEMA_STREAM.to_owned()));
         }
         let (code, warnings) = match context.url() {
@@ -81,9 +80,15 @@ impl Invite {
         };
         self.expect.map(|within| expect(context, &self.name, Some(within))).transpose()?;
         for warning in warnings {
-            match warning.contains("is admitted already") {
-                true => warn(context, &warning, "If that device replaces it, run this command again with --replace."),
-                false => context.warn(&warning),
+            match warning.strip_prefix(NOTICE) {
+                Some(notice) => context.note(notice),
+                None if warning.contains("is admitted already") => {
+                    warn(context, &warning, "If that device replaces it, run this command again with --replace.");
+                }
+                None if warning.contains("gets ALL scopes") => {
+                    warn(context, &warning, "To give it only its own, run this command again with --scope VALUE.");
+                }
+                None => context.warn(&warning),
             }
         }
         if !context.out.is_json() && (self.qr || context.out.is_terminal()) {
@@ -92,7 +97,7 @@ impl Invite {
         context.out.tell(json!({ "name": self.name, "code": code }), &code)
     }
 
-    /// Returns the code, and a warning for each device that has its name already.
+    /// Returns the code, and its warnings and notices.
     fn at_database(&self, url: &str) -> Result<(String, Vec<String>)> {
         self.address.as_deref().map(peer::prepare_here).transpose()?;
         let valid = self.valid.map(|valid| format!("{} s", valid.as_secs()));
@@ -109,6 +114,7 @@ impl Invite {
             if self.replace {
                 connection.rows("SELECT FROM gundb.revoke_site($1, false)", &[Value::Text(&self.name)])?;
             }
+            connection.run("SET LOCAL client_min_messages = notice")?;
             connection.value("SELECT gundb.invite($1, $2, $3, $4, $5, $6::interval)", &values)
         })?;
         Ok((code, connection.warnings()))
@@ -131,7 +137,12 @@ impl Invite {
         };
         let code = invite(&edge, &file(context, None), &wish)?;
         let namesakes = edge.read_keys(|keys| gundb_trust::namesakes(keys, &self.name))?;
-        edge.close().map(|()| (code, namesakes.into_iter().map(|namesake| namesake.warning).collect()))
+        let said = remarks(&edge, &wish)?.into_iter().map(|remark| match remark {
+            Remark::Notice(notice) => format!("{NOTICE}{notice}"),
+            Remark::Warning(warning, _) => warning,
+        });
+        let warnings = namesakes.into_iter().map(|namesake| namesake.warning).chain(said).collect();
+        edge.close().map(|()| (code, warnings))
     }
 }
 

@@ -93,6 +93,12 @@ fn prometheus(figures: &Figures, peers: &[PeerStatus], sites: &[SiteStatus], con
         ("runs", "Runs with events.", figures.runs),
         ("sites", "Sites with events.", figures.sites),
         ("last_event_milliseconds", "Time of the latest event, in milliseconds since 1970.", last),
+        ("unsent", "Events of this site that no peer has confirmed.", figures.unsent),
+        (
+            "oldest_unsent_milliseconds",
+            "Time of the oldest of those, in milliseconds since 1970.",
+            figures.oldest_unsent.map(|oldest| oldest.millis()),
+        ),
         ("pending", "Transactions of other sites that wait.", figures.pending),
         ("early_bundles", "Bundles that wait for earlier events.", figures.early_bundles),
         ("refused", "Refused transactions.", figures.refused),

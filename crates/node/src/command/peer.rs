@@ -13,7 +13,10 @@ use crate::error::{Error, Kind, Result};
 use crate::peers::peer::{Existing, NewPeer};
 use crate::peers::{nudge, peer, report};
 use crate::site::postgres::Database;
+use crate::site::postgres::connection::Connection;
+use crate::site::trust::Trust;
 use crate::site::{ListedPeer, Site};
+use crate::store::Edge;
 
 #[derive(Debug, clap::Subcommand)]
 pub enum Peer {
@@ -64,6 +67,16 @@ pub enum Peer {
         /// A number with s, min, h or d [default: 5min for a database that lacks events, 30d by courier, else 1d]
         #[arg(value_parser = parse_interval, value_name = "TIME")]
         within: Option<Duration>,
+    },
+    /// Give a site one more scope, or withdraw one; its other rights stay
+    Scope {
+        /// Name of an invited site, or of a peer
+        name: String,
+        /// A value of the scope column
+        value: String,
+        /// Take the scope away. The site keeps the rows that it has
+        #[arg(long)]
+        withdraw: bool,
     },
     /// Pause a peer
     Pause {
@@ -121,6 +134,12 @@ impl Peer {
                 expect(context, &name, within)?;
                 (name, "has its interval")
             }
+            Peer::Scope { name, value, withdraw } => {
+                let site = context.writable()?;
+                site.grant_scope(&name, &value, withdraw)?.iter().for_each(|warning| context.warn(warning));
+                site.close()?;
+                (name, scope_done(withdraw))
+            }
             Peer::Pause { name } => {
                 peer::pause(&configuration, &name, true)?;
                 (name, "paused")
@@ -168,6 +187,11 @@ impl Peer {
                 database.expect_contact(&name, within)?;
                 (name, "has its interval")
             }
+            Peer::Scope { name, value, withdraw } => {
+                let connection = Connection::dial(context.url().unwrap_or_default(), None)?;
+                connection.grant_scope(&name, &value, withdraw)?.iter().for_each(|warning| context.warn(warning));
+                (name, scope_done(withdraw))
+            }
             Peer::Pause { name } => {
                 database.pause_peer(&name, true)?;
                 (name, "paused")
@@ -185,6 +209,10 @@ impl Peer {
     }
 }
 
+fn scope_done(withdraw: bool) -> &'static str {
+    if withdraw { "no longer gets that scope" } else { "gets that scope" }
+}
+
 fn note_if_in_clear(context: &Context, peer: &NewPeer<'_>) {
     if peer.key.is_none() && PeerUrl::parse(peer.url).is_ok_and(|url| !url.is_session()) {
         context.note("until the peer's key has arrived, parcels go in clear; gundb invite, or --key, avoids that");
@@ -198,18 +226,22 @@ fn tell(context: &mut Context, name: &str, done: &str) -> Result<()> {
 /// Returns the peers with their status, as printed by `peer list --json`.
 pub fn listed(context: &Context) -> Result<Vec<ListedPeer>> {
     let Some(url) = context.url() else {
-        return Ok(peer::list(&file(context, None), &context.store.join(report::FILE_NAME))?);
+        let mut peers = peer::list(&file(context, None), &context.store.join(report::FILE_NAME))?;
+        // The list also serves a store that is missing or damaged.
+        let _ = Edge::open_to_read(&context.store, context.options).and_then(|edge| edge.count_to_send(&mut peers));
+        return Ok(peers);
     };
     let database = Database::open(url)?;
     let peers = database.peers();
-    Box::new(database).close().and(peers)
+    let with_number = |peer: ListedPeer| ListedPeer { to_send: peer.now.as_ref().and_then(|now| now.to_send), ..peer };
+    Box::new(database).close().and(peers).map(|peers| peers.into_iter().map(with_number).collect())
 }
 
 fn show(context: &mut Context, peers: Vec<ListedPeer>) -> Result<()> {
     if context.out.is_json() {
         return peers.into_iter().try_for_each(|peer| context.out.line(json!(peer)));
     }
-    let columns = ["name", "way", "push", "pull", "state", "synced", "error"].map(str::to_owned);
+    let columns = ["name", "way", "push", "pull", "state", "synced", "to_send", "error"].map(str::to_owned);
     let rows: Vec<Vec<String>> = peers.iter().map(row).collect();
     context.out.aligned(&columns, &rows)
 }
@@ -224,5 +256,15 @@ fn row(peer: &ListedPeer) -> Vec<String> {
     let [push, pull] = [&peer.push, &peer.pull].map(|patterns| patterns.as_deref().unwrap_or_default().join(" "));
     let synced = now.synced.map(|synced| synced.to_string()).unwrap_or_default();
     let error = now.error.or(now.waits).or_else(|| gundb_replication::left_streams::warning(&now.unsent_streams));
-    vec![peer.name.clone().unwrap_or_default(), way.to_owned(), push, pull, state, synced, error.unwrap_or_default()]
+    let to_send = peer.to_send.map(|events| events.to_string()).unwrap_or_default();
+    vec![
+        peer.name.clone().unwrap_or_default(),
+        way.to_owned(),
+        push,
+        pull,
+        state,
+        synced,
+        to_send,
+        error.unwrap_or_default(),
+    ]
 }

@@ -12,6 +12,7 @@ use crate::command::text::text_of;
 use crate::error::{Error, Kind, Result};
 use crate::site::postgres::connection::{Connection, Record, Value, quoted};
 use crate::site::postgres::dump;
+use gundb_core::sync::filter::Filter;
 
 #[derive(Debug, clap::Subcommand)]
 pub enum Schema {
@@ -80,6 +81,16 @@ pub(super) fn publish(context: &Context, connection: &Connection, skip: &[String
     Ok(is_new)
 }
 
+/// Makes sure that an invited site gets a dump. A site that has its schema from another passes that site's dump on.
+pub(super) fn offer(context: &Context, connection: &Connection, skip: &[String]) -> Result<()> {
+    let author =
+        connection.rows("SELECT follows FROM gundb.schema_status WHERE is_local AND follows IS NOT NULL", &[])?;
+    match author.first().filter(|_| skip.is_empty()) {
+        Some(row) => row.text(0).map(|author| context.note(&format!("the new site gets the last dump of {author}"))),
+        None => publish(context, connection, skip).map(drop),
+    }
+}
+
 /// Gives a database the extension, and a role that can create the tables. Returns true if that role is new.
 pub(super) fn prepare(connection: &Connection, owner: &str) -> Result<bool> {
     let is_new =
@@ -134,9 +145,34 @@ pub(super) fn await_tables(context: &Context, connection: &Connection, patience:
     let skipped = "SELECT 'skipped, with all like it: ' || pg_catalog.jsonb_array_elements_text(value->'skipped'::text)
                      FROM gundb.schema_note WHERE name = 'progress'";
     connection.each(skipped, &[], |row| row.text(0).map(|line| context.warn(line)))?;
-    let counts = "SELECT pg_catalog.format('%s of %s shared tables have their rows', pg_catalog.count(begun_at), pg_catalog.count(*))
-                    FROM gundb.tracked_table";
-    connection.value(counts, &[])
+    count_tables(context, connection)
+}
+
+/// Says how many tables have their rows, and warns of those whose streams no peer sends.
+fn count_tables(context: &Context, connection: &Connection) -> Result<String> {
+    let statement =
+        "SELECT pg_catalog.array_to_string(their_push, E'\\n') FROM gundb.peer_state WHERE their_push IS NOT NULL";
+    let filter = |row: &Record| Ok(Filter::parse(&Vec::from_iter(row.text(0)?.lines())).unwrap_or_default());
+    let filters = connection.rows(statement, &[])?.iter().map(filter).collect::<Result<Vec<_>>>()?;
+    let statement = "SELECT t.stream, (t.begun_at IS NOT NULL)::text, t.\"table\"::text,
+                            (SELECT pg_catalog.max(d.data->>'group') FROM gundb.definition d WHERE d.key = t.stream AND d.type = 'TableScoped')
+                       FROM gundb.tracked_table t ORDER BY 1";
+    let (tables, mut filled) = (connection.rows(statement, &[])?, 0);
+    for table in &tables {
+        let (stream, group) = (table.text(0)?, table.optional(3)?);
+        let is_sent = |push: &Filter| match group {
+            None => push.matches(stream),
+            Some(group) => {
+                push.patterns().filter_map(|it| it.rsplit('/').next()).any(|it| push.matches(&format!("{group}/{it}")))
+            }
+        };
+        if filters.is_empty() || filters.iter().any(is_sent) {
+            filled += usize::from(table.is(1)?);
+        } else {
+            context.warn(&format!("table {} stays empty, since no peer sends its rows to this site", table.text(2)?));
+        }
+    }
+    Ok(format!("{filled} of {} shared tables have their rows", tables.len()))
 }
 
 /// Waits for the keys of sequences, and warns if some have none by then.

@@ -70,6 +70,8 @@ impl Status {
             "runs": figures.runs,
             "sites": figures.sites,
             "last_hlc": figures.last_hlc.map(|last| last.to_string()),
+            "unsent": figures.unsent,
+            "oldest_unsent": figures.oldest_unsent.map(|oldest| oldest.time_text()),
             "pending": figures.pending,
             "early_bundles": figures.early_bundles,
             "refused": figures.refused,
@@ -79,9 +81,12 @@ impl Status {
         if context.out.is_json() {
             return context.out.line(document);
         }
-        // An empty store has no last stamp. All other missing figures are unknown.
-        let is_unknown =
-            |name: &str, value: &Value| value.is_null() && !(name == "last_hlc" && figures.events.is_some());
+        // An empty store has no last stamp, and one that has sent all no oldest event. All other missing figures are unknown.
+        let is_unknown = |name: &str, value: &Value| match name {
+            "last_hlc" => figures.events.is_none(),
+            "oldest_unsent" => figures.unsent.is_none(),
+            _ => value.is_null(),
+        };
         let rows = document.as_object().into_iter().flatten().filter(|(name, _)| *name != "problems");
         let rows = rows.map(|(name, value)| {
             vec![json!(name), if is_unknown(name, value) { json!("unknown") } else { value.clone() }]

@@ -17,7 +17,12 @@ use crate::site::{PeerStatus, Site, health_row};
 pub async fn status(call: Call) -> Answer {
     call.run(|counter, caller, _| {
         let status = counter.status(caller)?;
-        let streams = status.streams.iter().map(|stream| json!({ "name": stream.name, "events": stream.events }));
+        let streams = status.streams.iter().map(|stream| {
+            json!({
+                "name": stream.name, "events": stream.events, "unsent": stream.unsent,
+                "oldest_unsent_ms": Some(stream.oldest_unsent_ms).filter(|_| stream.unsent > 0),
+            })
+        });
         let peer = |peer: &wire::PeerStatus| {
             json!({
                 "name": peer.name, "url": peer.url, "state": peer.state, "synced": peer.synced,
@@ -28,7 +33,7 @@ pub async fn status(call: Call) -> Answer {
         };
         text(&json!({
             "software": status.software, "site": status.site, "name": status.name, "clock": status.clock,
-            "clock_ahead_ms": status.clock_ahead_ms, "streams": streams.collect::<Vec<_>>(),
+            "clock_ahead_ms": status.clock_ahead_ms, "unsent": status.unsent, "streams": streams.collect::<Vec<_>>(),
             "peers": status.peers.iter().map(peer).collect::<Vec<_>>(),
         }))
     })

@@ -19,6 +19,7 @@ use gundb_replication::courier::peer_hello::PeerHello;
 use gundb_replication::{
     Counts, LinkConfiguration, NodeStore, Origin, SessionError, StoreError, left_streams, recovery, withheld,
 };
+use gundb_replication::{LinkKind, LinkState};
 use gundb_transport::courier::{Courier, CourierFault, Parcel};
 use gundb_trust::Expected;
 use std::collections::{HashMap, HashSet};
@@ -187,7 +188,12 @@ impl CourierSync {
             limits: self.limits,
             now_ms,
         };
-        self.round_at(&store, now_ms)
+        let round = self.round_at(&store, now_ms)?;
+        let (peer, hello) = (&self.origin.peer, self.peer_hello.last());
+        let holds = hello.map(|hello| hello.clock.clone());
+        let configuration = &self.configuration;
+        store.store.note_link_state(LinkState { peer, kind: LinkKind::Courier, configuration, hello, holds });
+        Ok(round)
     }
 
     /// Runs one round over a store that has its own link configuration.

@@ -157,6 +157,11 @@ impl Daemon {
         Ok(known.filter_map(counted).collect())
     }
 
+    /// Lets other processes know what the peers have confirmed.
+    pub(super) fn save_link_states(&self) {
+        self.store.save_link_states();
+    }
+
     /// Returns the status of each peer.
     pub fn states(&self) -> &States {
         &self.states

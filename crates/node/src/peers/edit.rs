@@ -66,6 +66,16 @@ impl Edit {
         Ok(())
     }
 
+    /// Sets the streams that are exchanged with a peer.
+    pub fn set_filters(&mut self, name: &str, push: &[String], pull: &[String]) -> Result<(), ConfigError> {
+        let unknown = self.unknown(name);
+        let peer = self.peer(name).ok_or(unknown)?;
+        for (direction, patterns) in [("push", push), ("pull", pull)] {
+            peer[direction] = value(toml_edit::Array::from_iter(patterns));
+        }
+        Ok(())
+    }
+
     /// Returns the URL of a peer.
     pub fn url(&mut self, name: &str) -> Result<String, ConfigError> {
         let unknown = self.unknown(name);

@@ -11,7 +11,9 @@ use crate::peers::config::{Accepts, Config, ConfigError, Peer};
 use crate::peers::error::CommandError;
 use crate::peers::peer::{self, Existing, NewPeer};
 use crate::peers::report;
+use crate::peers::scopes;
 use crate::store::Edge;
+use gundb_site::scopes::{Groups, Remark};
 
 /// The arguments of `gundb invite`. None means the default.
 #[derive(Debug, Clone, Default)]
@@ -45,7 +47,9 @@ pub fn invite(edge: &Edge, configuration: &Path, options: &InviteOptions) -> Res
         }
         None => edge.read_keys(|keys| gundb_trust::usual_terms(keys, &options.name, address.is_some()))?.0,
     };
-    let terms = usual.with(options.push.clone(), options.pull.clone(), options.accepts_any);
+    let (log, mut terms) = (edge.log()?, usual.with(options.push.clone(), options.pull.clone(), options.accepts_any));
+    Groups::read(&log)?.cast_terms(&log, &mut terms)?;
+    drop(log);
     let line = address.filter(|_| !is_courier);
     let invite = edge.decide(|keys| gundb_trust::invite(keys, &own, &terms, line, None, valid_ms))?;
     if let Some(url) = address.filter(|_| is_courier) {
@@ -55,6 +59,12 @@ pub fn invite(edge: &Edge, configuration: &Path, options: &InviteOptions) -> Res
         peer::put(configuration, &peer, Existing::Replace)?;
     }
     Ok(Code::Invite(invite).reveal())
+}
+
+/// Says what the code gives that was just made with these options.
+pub(crate) fn remarks(edge: &Edge, options: &InviteOptions) -> Result<Vec<Remark>> {
+    let code = edge.invitations()?.into_iter().find(|code| code.terms.name == options.name);
+    code.map_or(Ok(Vec::new()), |code| scopes::describe(edge, &code.terms, options.pull.is_some()))
 }
 
 /// Sets the time within which a sign of life is expected of a peer or an invited device, or restores the default.

@@ -60,6 +60,7 @@ pub mod nudge;
 pub mod peer;
 pub mod reading;
 pub mod report;
+pub(crate) mod scopes;
 pub mod server;
 pub mod session_proxy;
 mod session_worker;

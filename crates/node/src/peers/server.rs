@@ -6,7 +6,7 @@ use crate::peers::grants::{AuthorizedClient, Grants};
 use crate::peers::now_ms;
 use crate::peers::state::{PeerState, Phase, States};
 use gundb_core::bundle::WireLimits;
-use gundb_replication::{ServerSession, SessionError, SharedStore};
+use gundb_replication::{LinkKind, LinkState, ServerSession, SessionError, SharedStore};
 use gundb_transport::grpc::{Credentials, Refusal, RefusalKind, SessionHandler, SessionService};
 use gundb_transport::session::Function;
 use gundb_trust::{Denial, DenialKind};
@@ -177,6 +177,10 @@ impl InboundSession {
         if is_due {
             self.noted_ms = if self.session.awaits_holds() { 0 } else { now_ms };
         }
+        // A receipt may be the last call for a long time.
+        if is_due || received > 0 {
+            self.note_link_state();
+        }
         let peer = self.session.peer();
         self.note_state(|state| {
             state.bytes_received += received;
@@ -193,6 +197,16 @@ impl InboundSession {
             if let Some(holds) = holds {
                 state.holds = holds;
             }
+        });
+    }
+
+    fn note_link_state(&self) {
+        self.store.note_link_state(LinkState {
+            peer: self.session.name(),
+            kind: LinkKind::Inbound,
+            configuration: self.session.configuration(),
+            hello: self.session.peer(),
+            holds: self.session.peer_has(),
         });
     }
 

@@ -15,6 +15,7 @@ use gundb_replication::session::client::CallId;
 use gundb_replication::{
     ClientSession, LinkConfiguration, Next, Received, Request, Response, SessionError, SharedStore, StoreError,
 };
+use gundb_replication::{LinkKind, LinkState};
 use gundb_transport::fault::Fault;
 use gundb_transport::session::{Call, Function, PeerMessage};
 use gundb_transport::supervisor::{ANSWER_MAX, Probation, Redial, Settle, Violations};
@@ -212,10 +213,21 @@ impl Peer {
                 state.held = held;
                 state.times += 1;
             });
+            self.note_link_state();
             if let Err(error) = self.note_filters(hello) {
                 self.worker.states.note(&self.worker.name, |state| state.error = Some(error.to_string()));
             }
         }
+    }
+
+    fn note_link_state(&self) {
+        self.worker.store.note_link_state(LinkState {
+            peer: &self.worker.name,
+            kind: LinkKind::Dialled,
+            configuration: self.session.configuration(),
+            hello: self.session.peer(),
+            holds: self.session.peer_has(),
+        });
     }
 
     /// Returns the time for which the connection has been established.
@@ -330,6 +342,7 @@ impl Peer {
             return;
         }
         self.settle.quiet(Instant::now());
+        self.note_link_state();
         let holds_back = self.session.client().delays();
         if !holds_back && self.probation.idle() {
             self.note_working();
@@ -411,6 +424,7 @@ impl Peer {
 
     /// Resets the session, and schedules the next dial.
     fn away(&mut self) {
+        self.note_link_state();
         self.connection = None;
         self.session.closed();
         self.asked.clear();

@@ -108,6 +108,7 @@ impl Supervisor {
 
     /// Writes the status of the peers if it has changed.
     fn write_status(&mut self) -> std::io::Result<()> {
+        self.daemon.save_link_states();
         let states = self.daemon.states().all();
         // The peers' threads report errors of the store.
         let to_send_max = self.daemon.to_send_max(&states).unwrap_or_default();

@@ -17,6 +17,7 @@ use gundb_core::quantity;
 use gundb_core::retention::gap_text;
 use gundb_core::sync::transfer;
 use gundb_replication::{SharedStore, left_streams};
+use gundb_site::delivery::kept_here;
 use serde_json::{Value, json};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -30,6 +31,7 @@ const HELLO_REFUSED: &str = ". If one of the two sites was restored from before 
 const AWAITS_JOINING: &str = "old events were dropped here, so later ones go once the device has joined";
 /// Time without an answer from which a timeout names that.
 const UNANSWERED_MS: u64 = 3_000;
+const EXCHANGED: &str = "everything was exchanged";
 const WAITS_HERE: &str = "some events of the peer wait here; see gundb pending";
 
 /// Result for one peer.
@@ -61,8 +63,20 @@ impl Outcome {
     fn held_up(&self, reason: &str) -> Outcome {
         let mut outcome = self.undone();
         let begun = if self.details["safe_to_remove"] == true { &self.said } else { "not everything was exchanged" };
-        outcome.said = format!("{begun}. {reason}");
+        outcome.said = format!("{}. {reason}", begun.replace("Everything is written", "The rest is written"));
         outcome.details["waits"] = reason.into();
+        outcome
+    }
+
+    /// Adds the events that no link takes, given their streams and numbers. That is no failure, since filters choose so.
+    pub(super) fn leaving(&self, kept: &[(String, u64)]) -> Outcome {
+        let mut outcome = self.clone();
+        let Some(sentence) = kept_here(kept).filter(|_| self.is_done) else { return outcome };
+        outcome.said = match self.said.as_str() {
+            EXCHANGED => format!("{sentence}. The rest was exchanged"),
+            said => format!("{sentence}; {}", said.replace("Everything is written", "The rest is written")),
+        };
+        outcome.details["kept_here"] = kept.iter().map(|(stream, events)| (stream.clone(), json!(events))).collect();
         outcome
     }
 
@@ -133,8 +147,8 @@ pub fn sync_once(
     if unsynced.is_empty() { Ok(()) } else { Err(CommandError::Unsynced { peers: unsynced }) }
 }
 
-/// Like [`sync_once`], for an edge store. An exchange is not done while events wait at either end, or lanes wait for
-/// events that a peer has dropped.
+/// Like [`sync_once`], for an edge store. An exchange is not done while events wait at either end, while lanes wait
+/// for events that a peer has dropped, or while changes of shared tables are stranded.
 pub fn sync_edge(
     edge: &Arc<Edge>,
     config: &Config,
@@ -144,10 +158,19 @@ pub fn sync_edge(
 ) -> Result<(), CommandError> {
     let store: SharedStore = edge.clone();
     let mut waiting = Vec::new();
+    let obstacle = || match gap_text(&retention::finding(edge)?) {
+        None => edge.account().map(|account| account.obstacle()),
+        gap => Ok(gap),
+    };
+    let kept = || {
+        let unsent = edge.unsent().unwrap_or_default().into_iter().filter(|unsent| unsent.stays_here);
+        Vec::from_iter(unsent.map(|unsent| (unsent.stream, unsent.events)))
+    };
     sync_once(&store, Edge::limits(), config, names, timeout, |outcome| {
+        store.save_link_states();
         edge.directory().into_iter().for_each(|directory| contacts::note_sync(directory, outcome));
-        let corrected = corrected(outcome, || retention::finding(edge).map(|found| gap_text(&found)));
-        tell(corrected.as_ref().unwrap_or(outcome));
+        let corrected = corrected(outcome, obstacle);
+        tell(&corrected.clone().unwrap_or_else(|| outcome.leaving(&kept())));
         waiting.extend(corrected.map(|outcome| outcome.peer));
     })?;
     if waiting.is_empty() { Ok(()) } else { Err(CommandError::Unsynced { peers: waiting }) }
@@ -345,7 +368,7 @@ pub(super) fn exchanged(peer: &str, state: &PeerState, timeout: Duration) -> Out
     let said = match (&state.error, state.synced) {
         (_, true) => match left_streams::warning(&state.unsent_streams).or(state.unapplied.map(str::to_owned)) {
             Some(warning) => format!("{warning}. The rest was exchanged"),
-            None => "everything was exchanged".to_owned(),
+            None => EXCHANGED.to_owned(),
         },
         (Some(error), _) => error.clone(),
         (None, _) => match &state.waits {

@@ -113,7 +113,7 @@ impl Site for Edge {
     }
 
     fn warnings(&self, appended: &[Appended]) -> Result<Vec<String>> {
-        self.views_not_updated(appended)
+        Ok([self.views_not_updated(appended)?, self.stranding_warnings(appended).unwrap_or_default()].concat())
     }
 
     fn read(&self, stream: &str, page: &Page, events_max: usize, found: Found<'_, ReadEvent>) -> Result<Next> {
@@ -287,7 +287,10 @@ impl Site for Edge {
         let (shown, snapshot) = (self.shown(), self.snapshot()?);
         let clock = snapshot.clock()?;
         let (_, lanes, runs, sites) = Figures::of(&clock);
+        let unsent = self.unsent()?;
         Ok(Figures {
+            unsent: Some(unsent.iter().map(|unsent| unsent.events).sum()),
+            oldest_unsent: unsent.iter().map(|unsent| unsent.oldest).min(),
             site: Some(shown.site),
             name: Some(shown.definitions.site_name(shown.site)),
             streams: Some(shown.definitions.streams.len() as u64),

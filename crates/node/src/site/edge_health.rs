@@ -104,6 +104,7 @@ pub fn run(edge: &Edge, check: Check, peers: &Peers, now_ms: u64) -> Result<Find
             .unwrap_or_else(|error| failed(check, &error)),
         Check::Reports => edge.judge_reports()?,
         Check::Consumers => judged(consumers(edge, now_ms)?),
+        Check::Tables => Finding::of(check, edge.delivery_problems()?, "No shared table has a problem."),
         Check::Retention => retention::finding(edge)?,
         Check::Transfers => {
             transfer::finding(&edge.transfers_with(peers.links.iter().map(|link| link.name.as_str()))?, now_ms)
@@ -117,7 +118,6 @@ pub fn run(edge: &Edge, check: Check, peers: &Peers, now_ms: u64) -> Result<Find
         | Check::Adoption
         | Check::ForeignKeys
         | Check::Standing
-        | Check::Tables
         | Check::Migrations
         | Check::Conflicts => Finding::of_one(check, Problem::failed("an edge node does not have this check", None)),
     })
@@ -220,10 +220,14 @@ fn with_old_streams(edge: &Edge, usual: Finding) -> Result<Finding> {
         let message = format!("{reader} misses changes, since the table of stream \"{stream}\" has scopes.");
         Some(Problem::warning(Code::OldStreamHeld, message).advise(format!("Read \"{group}/VALUE\" instead.")))
     }));
-    let held = edge.surplus_old_streams()?;
+    let mut held = edge.surplus_old_streams()?;
+    // An empty store would lose these changes.
+    if !held.is_empty() && !edge.account()?.stranded().is_empty() {
+        held.clear();
+    }
     stale.extend((!held.is_empty()).then(|| {
         let message = format!("This site may still have the past of all scopes in {}.", held.join(", "));
-        let advice = "Append only to scopes. Once the hub has all events of this site, join anew with an empty store.";
+        let advice = "Once \"gundb status\" shows no unsent events, join anew with an empty store.";
         Problem::warning(Code::OldStreamHeld, message).advise(advice)
     }));
     Ok(if stale.is_empty() { usual } else { Finding::of(Check::Rebuild, [usual.problems, stale].concat(), "") })

@@ -45,7 +45,11 @@ impl Inspect for Edge {
     fn stream_sizes(&self) -> Result<Vec<StreamSize>> {
         let shown = self.shown();
         let events = self.snapshot()?.event_counts(&Clock::new(), &shown.clock)?;
+        let (unsent, now_ms) = (self.unsent()?, crate::store::transaction::now_ms());
+        let unsent_of = |name: &String| unsent.iter().find(|unsent| unsent.stream == *name);
         let streams = shown.definitions.streams.iter().map(|(name, stream)| StreamSize {
+            unsent: Some(unsent_of(name).map_or(0, |unsent| unsent.events)),
+            oldest_unsent_ms: unsent_of(name).map(|unsent| now_ms.saturating_sub(unsent.oldest.millis())),
             name: name.clone(),
             events: Some(events.get(&stream.id).copied().unwrap_or(0)),
             ..StreamSize::default()

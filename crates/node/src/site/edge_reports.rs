@@ -11,6 +11,7 @@ use gundb_core::report::{
 use gundb_core::self_check::in_rotation;
 use gundb_replication::StoreError;
 use gundb_replication::reports::Reporter;
+use gundb_site::delivery::courier;
 use gundb_trust::{Key, revocation};
 
 use crate::peers::config::{Config, FILE_NAME, Peer};
@@ -71,7 +72,8 @@ impl Edge {
     /// Runs the health check `peers`.
     pub(super) fn judge_peers(&self, links: Vec<Link>) -> crate::error::Result<Finding> {
         let (own, gone) = (self.report(links), self.gone_sites()?);
-        Ok(peers_finding(&own, &self.reports(None), &self.shown().definitions.sites, &gone, Vec::new(), Tool::Shell))
+        let unconfirmed = courier::problems(&self.log()?, &self.peers()?, &own.peers)?;
+        Ok(peers_finding(&own, &self.reports(None), &self.shown().definitions.sites, &gone, unconfirmed, Tool::Shell))
     }
 
     /// Runs the health check `reports`.

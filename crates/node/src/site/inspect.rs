@@ -85,6 +85,9 @@ pub struct StreamSize {
     pub name: String,
     pub events: Option<u64>,
     pub bytes: Option<u64>,
+    /// Number of own events that no peer has confirmed, and the age of the oldest.
+    pub unsent: Option<u64>,
+    pub oldest_unsent_ms: Option<u64>,
     /// Estimated growth.
     pub bytes_a_day: Option<u64>,
     /// Reason why figures are missing, such as a lock.

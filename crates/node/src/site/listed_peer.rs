@@ -26,6 +26,8 @@ pub struct ListedPeer {
     /// Reason why the last exchange was refused, while no daemon runs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_refusal: Option<String>,
+    /// Number of events that it takes and has not confirmed; None if it has never answered.
+    pub to_send: Option<u64>,
     /// The times of contacts that are known while no daemon runs.
     #[serde(skip)]
     pub remembered: Option<ExchangeState>,

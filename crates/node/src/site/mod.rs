@@ -20,6 +20,7 @@
 pub mod admin;
 mod edge;
 mod edge_admin;
+mod edge_delivery;
 mod edge_health;
 mod edge_inspect;
 mod edge_reports;
@@ -52,6 +53,7 @@ use crate::store::{Appended, Dismissal, New};
 use crate::view::range::RowRange;
 use crate::view::{Change, Definition, Row, View};
 
+pub(crate) use edge_delivery::NO_PEER_TAKES;
 pub use listed_peer::{ExchangeState, ListedPeer};
 pub use peer_status::PeerStatus;
 
@@ -302,6 +304,10 @@ pub struct Figures {
     /// Number of bundles that arrived too early.
     pub early_bundles: Option<u64>,
     pub refused: Option<u64>,
+    /// Number of this site's events that no peer has confirmed.
+    pub unsent: Option<u64>,
+    /// Stamp of the oldest of those.
+    pub oldest_unsent: Option<Hlc>,
     /// Size of the file, or of the streams' tables with their indexes.
     pub bytes: Option<u64>,
     /// Reasons for missing figures, such as who locks a table.

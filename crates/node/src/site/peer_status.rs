@@ -124,7 +124,7 @@ impl PeerStatus {
             skew_ms: now.skew_ms,
             is_behind: now.is_behind,
             software: now.software,
-            to_send: now.to_send,
+            to_send: now.to_send.or(listed.to_send),
             to_send_max: now.to_send_max,
             to_receive: now.to_receive,
             oldest_to_send_ms: now.oldest_to_send_ms,

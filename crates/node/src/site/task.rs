@@ -33,6 +33,7 @@ pub enum Task {
     AcceptGap { stream: String },
     ChangeKept { view: String, change: KeptChange },
     RetireSite { name: String },
+    GrantScope { name: String, scope: String, withdraw: bool },
     RevokeSite { name: String, undo: bool },
     RestoreRevoked { name: String, before_ms: Option<u64>, ids: Option<Vec<Uuid>> },
     TakeBackEvents { name: String },
@@ -64,6 +65,7 @@ impl Task {
             Task::AcceptGap { stream } => json!(Retention::accept_gap(edge, &stream)?),
             Task::ChangeKept { view, change } => json!(edge.change_kept(&view, &change)?),
             Task::RetireSite { name } => json!(Forgetting::retire_site(edge, &name)?),
+            Task::GrantScope { name, scope, withdraw } => json!(edge.grant_scope(&name, &scope, withdraw)?),
             Task::RevokeSite { name, undo } => json!(edge.revoke_site(&name, undo)?),
             Task::RestoreRevoked { name, before_ms, ids } => {
                 json!(edge.restore_revoked(&name, before_ms, ids.as_deref())?)

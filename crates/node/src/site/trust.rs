@@ -31,6 +31,8 @@ pub trait Trust {
     fn sites(&self) -> Result<Rows>;
     /// Returns the warnings.
     fn revoke_site(&self, name: &str, undo: bool) -> Result<Vec<String>>;
+    /// Gives a site a scope, or withdraws it. Returns the warnings.
+    fn grant_scope(&self, name: &str, scope: &str, withdraw: bool) -> Result<Vec<String>>;
     fn revocations(&self) -> Result<Rows>;
     fn revoked_events(&self, name: &str) -> Result<Rows>;
     fn restore_revoked(&self, name: &str, before_ms: Option<u64>, ids: Option<&[Uuid]>) -> Result<u64>;
@@ -72,6 +74,11 @@ impl Trust for Edge {
         rows.sort();
         rows.dedup();
         Ok(rows)
+    }
+
+    fn grant_scope(&self, name: &str, scope: &str, withdraw: bool) -> Result<Vec<String>> {
+        let configuration = self.directory().map(|directory| directory.join(crate::peers::config::FILE_NAME));
+        crate::peers::scopes::grant(self, &configuration.unwrap_or_default(), name, scope, withdraw)
     }
 
     fn revoke_site(&self, name: &str, undo: bool) -> Result<Vec<String>> {
@@ -187,6 +194,11 @@ impl Trust for Connection {
     fn sites(&self) -> Result<Rows> {
         let statement = "SELECT name, site::text, fingerprint FROM gundb.site ORDER BY name COLLATE \"C\", site";
         texts(self, statement, &[], SITE_COLUMNS.len(), None)
+    }
+
+    fn grant_scope(&self, name: &str, scope: &str, withdraw: bool) -> Result<Vec<String>> {
+        let statement = format!("SELECT FROM gundb.grant_scope($1, $2, {withdraw})");
+        self.rows(&statement, &[Value::Text(name), Value::Text(scope)]).map(|_| self.warnings())
     }
 
     fn revoke_site(&self, name: &str, undo: bool) -> Result<Vec<String>> {

@@ -3,11 +3,11 @@
 //! Invariant: everything that can be rejected is rejected before the first write. The exception is an event that a
 //! strict view cannot fold: it rolls back what was written.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use gundb_core::forget::{FORGOTTEN, NewEvent, is_shortened};
 use gundb_core::tracked::CARRIED;
-use gundb_core::{Clock, Dot, Event, Hlc, Json, JsonProblem, Limits, StreamId, TooLarge};
+use gundb_core::{Clock, Dot, Event, Hlc, Json, JsonProblem, Limits, STREAM_DECLARED, StreamId, TooLarge};
 use gundb_site::append::{Invalid, check_key, check_type};
 use serde_json::Value;
 use uuid::Uuid;
@@ -18,8 +18,8 @@ use crate::store::definitions::Stream;
 use crate::store::dropped_keys::dropped_of_key;
 use crate::store::frames::DATA_BYTES_MAX;
 use crate::store::reader::Reader;
-use crate::store::tables;
 use crate::store::transaction::{EventSource, StoreTransaction, now_ms, random, uuid_v7};
+use crate::store::{routing, tables};
 
 const DEPTH_MAX: usize = 1_000;
 
@@ -107,7 +107,11 @@ impl Edge {
         let ready = events.into_iter().enumerate();
         let ready = ready.map(|(at, new)| Ready::of(new).map_err(|why| why.of_event(at)));
         let ready = ready.collect::<Result<Vec<_>>>()?;
-        self.writer.call(false, move |writing| append(writing, &ready, depends_on.as_ref()))
+        self.writer.call(false, move |writing| {
+            writing.has_appended = true;
+            let routed = routed(writing, &ready)?;
+            append(writing, routed.as_deref().unwrap_or(&ready), depends_on.as_ref())
+        })
     }
 
     pub fn append_one(&self, event: New) -> Result<Appended> {
@@ -159,6 +163,31 @@ fn canonical(what: &str, text: &str) -> Result<(String, Json)> {
     })?;
     let text = json.to_text(DATA_BYTES_MAX).map_err(too_large)?;
     Ok((text, json))
+}
+
+/// Sends the events of tables with scopes to those scopes, and declares the new ones. Returns None if there are none.
+fn routed(writing: &mut StoreTransaction<'_, '_>, ready: &[Ready]) -> Result<Option<Vec<Ready>>> {
+    let tables = &writing.state.definitions.scoped_tables;
+    if !tables.iter().any(|table| ready.iter().any(|one| one.new.stream == table.stream)) {
+        return Ok(None);
+    }
+    let (mut all, mut scopes) = (Vec::<Ready>::new(), BTreeSet::new());
+    for (at, one) in ready.iter().enumerate() {
+        let place = routing::route(writing, &one.new, &one.value, all.iter().map(|earlier| &earlier.new));
+        all.push(match place.map_err(|why| why.of_event(at))? {
+            None => one.clone(),
+            Some((stream, key)) => {
+                scopes.insert(stream.clone());
+                Ready::of(New { stream, key: Some(key), ..one.new.clone() }).map_err(|why| why.of_event(at))?
+            }
+        });
+    }
+    for name in scopes {
+        if !writing.state.definitions.streams.contains_key(&name) {
+            define(writing, STREAM_DECLARED, &name, &serde_json::json!({ "name": name, "closed": false }))?;
+        }
+    }
+    Ok(Some(all))
 }
 
 /// Outcome planned for an event.

@@ -18,6 +18,7 @@ use gundb_core::view::ReadEvent;
 use gundb_core::{Dot, Run, SiteId, StreamId};
 use gundb_replication::ConfiguredLink;
 use gundb_replication::signatures::{SignedLog, Writes};
+use gundb_site::delivery::Peers;
 use gundb_site::kept::{LocalView, Unfolded};
 use gundb_site::versions::Counts;
 use gundb_site::{Backend, ViewWindow};
@@ -32,7 +33,7 @@ use crate::store::retention::deleting;
 use crate::store::transaction::{EventSource, StoreTransaction, now_ms, uuid_v7};
 use crate::store::transfers;
 use crate::store::writer_state::number_of;
-use crate::store::{FILE, dropped_keys, forget, links, meta_keys};
+use crate::store::{FILE, dropped_keys, forget, link_states, links, meta_keys};
 use crate::view::{View, fold_again, fold_anew, kept, rebuild_onto, rebuild_outdated, unindex};
 
 impl StoreTransaction<'_, '_> {
@@ -76,6 +77,10 @@ impl Backend for StoreTransaction<'_, '_> {
 
     fn links(&self) -> Result<Vec<ConfiguredLink>> {
         links::all(self.tables, self.directory)
+    }
+
+    fn peers(&self) -> Result<Peers> {
+        Ok(link_states::stored_peers(self))
     }
 
     fn filters_of(&self, site: SiteId) -> Result<Vec<Filter>> {

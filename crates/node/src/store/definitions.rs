@@ -63,6 +63,10 @@ pub struct ScopedTable {
     pub hub: SiteId,
     /// True if the table was shared without scopes before.
     pub has_gained: bool,
+    /// Property of the scope column.
+    pub column: String,
+    /// The own stream of a child's parent, and each property that refers to it with the parent's.
+    pub parent: Option<(String, Vec<(String, String)>)>,
 }
 
 #[derive(Debug)]
@@ -76,6 +80,8 @@ pub struct Stream {
     pub table_columns: BTreeSet<String>,
     /// The columns of that table's key.
     pub table_key: Vec<String>,
+    /// The names of the types of its columns.
+    pub table_types: BTreeMap<String, String>,
     pub types: BTreeMap<String, Type>,
     pub upcasts: Upcasts,
 }
@@ -105,6 +111,7 @@ impl Definitions {
                     closed: false,
                     table_columns: BTreeSet::new(),
                     table_key: Vec::new(),
+                    table_types: BTreeMap::new(),
                     types: BTreeMap::new(),
                     upcasts: Upcasts::default(),
                 },
@@ -178,11 +185,21 @@ impl Definitions {
             TABLE_SCOPED if counts => {
                 let group = data.get("group").and_then(Value::as_str).map(str::to_owned);
                 let (stream, hub, has_gained) = (key.to_owned(), event.dot.site, !data["gained"].is_null());
-                self.scoped_tables.extend(group.map(|group| ScopedTable { stream, group, hub, has_gained }));
+                let column = data["column"].as_str().unwrap_or_default().to_owned();
+                let parent = data["parent"].as_str().map(str::to_owned).zip(Vec::deserialize(&data["by"]).ok());
+                self.scoped_tables.extend(group.map(|group| ScopedTable {
+                    stream,
+                    group,
+                    hub,
+                    has_gained,
+                    column,
+                    parent,
+                }));
             }
             TABLE_TRACKED => {
                 if let (Some(stream), Ok(layout)) = (self.streams.get_mut(key), Layout::deserialize(&data)) {
                     stream.table_key = layout.key;
+                    stream.table_types.extend(layout.types);
                     stream.table_columns.extend(layout.columns.into_values());
                 }
             }

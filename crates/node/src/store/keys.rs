@@ -284,7 +284,7 @@ pub(super) fn apply(writing: &mut StoreTransaction<'_, '_>, changes: Vec<Change>
         // Files are written before the transaction, and sessions are told after it.
         Change::Secrets(_) | Change::Invite(_) | Change::ReviewSessions => Ok(()),
         // An edge node has no roles.
-        Change::Password { .. } | Change::Login { .. } => Ok(()),
+        Change::Password { .. } | Change::Login { .. } | Change::Rights(_) => Ok(()),
     })
 }
 

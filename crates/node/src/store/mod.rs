@@ -54,6 +54,7 @@ mod frames;
 #[doc(hidden)]
 pub mod keys;
 mod lazy_file;
+mod link_states;
 mod links;
 pub(crate) mod meta_keys;
 mod old_streams;
@@ -64,8 +65,10 @@ pub mod reader;
 #[doc(hidden)]
 pub mod refusal;
 pub(crate) mod reports;
+mod reserve;
 pub(crate) mod restamp;
 mod retention;
+mod routing;
 mod shutdown_token;
 mod signatures;
 mod sync;
@@ -84,7 +87,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::mpsc::channel;
 use std::sync::{Arc, Mutex, Weak};
 use std::thread::JoinHandle;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use gundb_core::report::KeptAlerts;
 use gundb_core::sync::filter::SYSTEM_STREAM;
@@ -117,6 +120,7 @@ use crate::store::tables::STREAM;
 use crate::store::writer::{File, Open, Shared, Thread, Writer};
 use crate::store::writer_state::WriterState;
 use crate::view::self_check::Schedule;
+use gundb_site::delivery::Peers;
 
 /// File name within the store's directory.
 pub(crate) const FILE: &str = "gundb.redb";
@@ -125,6 +129,8 @@ pub(crate) const FILE: &str = "gundb.redb";
 /// opened for writing is marked with this version.
 const FORMAT: u8 = 6;
 const FORMAT_UNPACKED: u8 = 1;
+/// Time for which a reader waits for another process that is opening the store.
+const OPENING_MAX: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Clone, Copy)]
 pub struct Options {
@@ -146,7 +152,7 @@ impl Default for Options {
 pub struct Edge {
     pub(crate) shared: Arc<Shared>,
     pub(crate) writer: Writer,
-    thread: Option<JoinHandle<()>>,
+    thread: Option<JoinHandle<Result<()>>>,
     /// None if the store is not on a file.
     file: Option<PathBuf>,
     /// Held by the operation that may change keys.
@@ -155,6 +161,10 @@ pub struct Edge {
     session_reviews: AtomicU64,
     /// Source of the peers in this site's reports.
     links: Mutex<Option<Weak<Links>>>,
+    /// The words of peers that are not saved yet.
+    heard: Mutex<link_states::Heard>,
+    /// The links as appends have last read them, with the time.
+    recent_peers: Mutex<Option<(Instant, Arc<Peers>)>>,
     /// The last results of the health checks in these reports.
     pub(crate) alerts: Mutex<Option<KeptAlerts>>,
     pub(crate) self_check_interval: Duration,
@@ -168,11 +178,11 @@ impl Edge {
     fn new(
         shared: Arc<Shared>,
         writer: Writer,
-        thread: Option<JoinHandle<()>>,
+        thread: Option<JoinHandle<Result<()>>>,
         file: Option<PathBuf>,
         options: Options,
     ) -> Edge {
-        let (deciding, session_reviews, links, alerts) = Default::default();
+        let (deciding, session_reviews, links, heard, recent_peers, alerts) = Default::default();
         let self_check_interval = options.self_check_interval;
         let is_exchanging = AtomicBool::new(false);
         Edge {
@@ -183,6 +193,8 @@ impl Edge {
             deciding,
             session_reviews,
             links,
+            heard,
+            recent_peers,
             alerts,
             self_check_interval,
             is_exchanging,
@@ -244,6 +256,23 @@ impl Edge {
     /// Opens a store for reading, also while another process writes to it. If no process writes and a crash left the
     /// file to be repaired, opens it for writing instead.
     pub fn open_to_read(directory: &Path, options: Options) -> Result<Edge> {
+        let begun = std::time::Instant::now();
+        loop {
+            // While another process opens the store, its file looks for a moment as after a crash.
+            match Edge::try_to_read(directory, options)? {
+                Some(edge) => return Ok(edge),
+                None => match Edge::open(directory, options) {
+                    Err(busy) if busy.kind == Kind::Busy && begun.elapsed() < OPENING_MAX => {
+                        std::thread::sleep(OPENING_MAX / 200)
+                    }
+                    opened => return opened,
+                },
+            }
+        }
+    }
+
+    /// Returns None if the file must be repaired first.
+    fn try_to_read(directory: &Path, options: Options) -> Result<Option<Edge>> {
         let file = existing(directory)?;
         let mut builder = Builder::new();
         builder.set_cache_size(options.cache_bytes).set_concurrency_mode(ConcurrencyMode::SingleWriter);
@@ -255,10 +284,10 @@ impl Edge {
                 let shared = Arc::new(Shared::new(File::Read(database), &state));
                 let writer = Writer::new(channel().0);
                 writer.stop();
-                Ok(Edge::new(shared, writer, None, Some(file), options))
+                Ok(Some(Edge::new(shared, writer, None, Some(file), options)))
             }
             Err(redb::DatabaseError::DatabaseAlreadyOpen) => Err(redb::DatabaseError::DatabaseAlreadyOpen.into()),
-            Err(_) => Edge::open(directory, options),
+            Err(_) => Ok(None),
         }
     }
 
@@ -287,9 +316,12 @@ impl Edge {
             open,
             anchor,
             has_failed: false,
+            has_lazy_appends: false,
+            loss: None,
             state,
             durability,
             token_paths,
+            reserve: reserve::Reserve::of(directory.clone()),
             walks,
             directory,
             failures: failures.clone(),
@@ -341,9 +373,10 @@ impl Edge {
     }
 
     fn stop(&mut self) -> Result<()> {
+        self.save_heard();
         self.writer.stop();
         let ended = self.thread.take().map(JoinHandle::join);
-        ended.map_or(Ok(()), |ended| ended.map_err(|_| Error::new(Kind::Storage, "the writer thread has panicked")))
+        ended.map_or(Ok(()), |ended| ended.map_err(|_| Error::new(Kind::Storage, "the writer thread has panicked"))?)
     }
 }
 

@@ -17,8 +17,8 @@ use gundb_replication::reports::Reporter;
 use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::signatures::Signer;
 use gundb_replication::{
-    Buffered, BundleBuffer, BundleId, ConfiguredLink, Identity, Links, Listener, NodeStore, Origin, Store, StoreError,
-    apply_joined_parts, read,
+    Buffered, BundleBuffer, BundleId, ConfiguredLink, Identity, LinkState, Links, Listener, NodeStore, Origin, Store,
+    StoreError, apply_joined_parts, read,
 };
 use gundb_tls::Rustls;
 use gundb_trust::signatures::{Announcement, SigningKey, new_hellos, signing_key, stored_signing_key};
@@ -271,6 +271,14 @@ impl NodeStore for Edge {
 
     fn report_on(&self, links: Weak<Links>) {
         *self.links.lock().unwrap_or_else(PoisonError::into_inner) = Some(links);
+    }
+
+    fn note_link_state(&self, state: LinkState<'_>) {
+        self.hear(state);
+    }
+
+    fn save_link_states(&self) {
+        self.save_heard();
     }
 
     fn note_links(&self, configured: &[ConfiguredLink]) -> Result<(), StoreError> {

@@ -34,6 +34,8 @@ pub struct StoreTransaction<'w, 't> {
     pub state: &'w mut WriterState,
     /// The store's directory, if it has one.
     pub(super) directory: Option<&'w Path>,
+    /// True if an application has appended, which must leave the disk's reserve alone.
+    pub(super) has_appended: bool,
     changes: u64,
     /// True if definitions were stored, which must then be reloaded.
     defines: bool,
@@ -81,7 +83,15 @@ pub fn random_run() -> Result<Run> {
 
 impl<'w, 't> StoreTransaction<'w, 't> {
     pub fn new(tables: &'w mut WriteTables<'t>, state: &'w mut WriterState) -> StoreTransaction<'w, 't> {
-        StoreTransaction { tables, state, directory: None, changes: 0, defines: false, orders: BTreeMap::new() }
+        StoreTransaction {
+            tables,
+            state,
+            directory: None,
+            has_appended: false,
+            changes: 0,
+            defines: false,
+            orders: BTreeMap::new(),
+        }
     }
 
     /// Returns the number of changes so far.

@@ -257,8 +257,13 @@ pub struct Thread {
     pub shared: Arc<Shared>,
     pub open: Open,
     pub anchor: Anchor,
+    pub reserve: super::reserve::Reserve,
     /// True after a storage failure. Only reopening the file shows what is left of the last transaction.
     pub has_failed: bool,
+    /// True while acknowledged appends are not yet on disk.
+    pub has_lazy_appends: bool,
+    /// The failure by which such appends were lost.
+    pub loss: Option<Error>,
     pub state: WriterState,
     pub durability: Durability,
     pub token_paths: TokenPaths,
@@ -287,8 +292,8 @@ impl Thread {
         answered.try_recv().map_err(|_| gone())?
     }
 
-    /// Runs jobs until all senders are gone, then leaves the clean-shutdown token.
-    pub fn run(mut self, jobs: &Receiver<Box<dyn Job>>, mut timers: Timers) {
+    /// Runs jobs until all senders are gone, then leaves the clean-shutdown token. Fails if lazy commits were lost.
+    pub fn run(mut self, jobs: &Receiver<Box<dyn Job>>, mut timers: Timers) -> Result<()> {
         let mut unsynced: Option<Instant> = None;
         let (started, mut retries) = (Instant::now(), RetrySchedule::default());
         let uptime_ms = || started.elapsed().as_millis() as u64;
@@ -343,6 +348,7 @@ impl Thread {
         {
             self.token_paths.leave(&token);
         }
+        self.loss.map_or(Ok(()), Err)
     }
 
     /// Runs the jobs in one transaction. If it fails, runs each job in a transaction of its own. Returns true if
@@ -351,6 +357,14 @@ impl Thread {
         let outcome = catch_corruption(|| self.commit(group, lasts));
         if let Err(error) = &outcome {
             self.has_failed |= matches!(error.kind, Kind::Storage | Kind::Damaged);
+            if self.has_failed {
+                // Further lazy appends would be acknowledged, and lost like these.
+                self.durability = Durability::Full;
+            }
+            if self.has_failed && std::mem::take(&mut self.has_lazy_appends) {
+                let message = format!("the last appends are lost, since their durability was lazy: {}", error.message);
+                self.loss = Some(Error { message, ..error.clone() });
+            }
             self.reload_state();
             if group.len() > 1 {
                 for job in std::mem::take(group) {
@@ -375,20 +389,26 @@ impl Thread {
         if !lasts {
             transaction.set_durability(redb::Durability::None)?;
         }
-        let has_written = {
+        let (has_written, has_appended) = {
             let mut tables = WriteTables::open(&transaction)?;
             let mut writing = StoreTransaction::new(&mut tables, &mut self.state);
             writing.directory = self.directory.as_deref();
             for job in group.iter_mut() {
                 job.run(&mut writing)?;
             }
-            writing.changes() > 0
+            (writing.changes() > 0, writing.has_appended)
         };
         // An empty transaction syncs earlier lazy commits to disk.
         let commits = has_written || group.is_empty();
         if commits {
+            if has_appended {
+                self.reserve.keep();
+            } else if !self.has_lazy_appends {
+                self.reserve.release_if_needed();
+            }
             self.anchor.keep(&transaction)?;
             transaction.commit()?;
+            self.has_lazy_appends = !lasts && (self.has_lazy_appends || has_appended);
         } else {
             transaction.abort()?;
         }

@@ -105,9 +105,17 @@ pub enum Action {
         push: String,
         pull: String,
         days: String,
+        #[serde(default)]
+        scopes: String,
         /// UUID of the device to revoke with it, if any.
         #[serde(default)]
         replaces: String,
+    },
+    /// Gives a site a scope, or withdraws it if `way` is `withdraw`.
+    Scope {
+        name: String,
+        scope: String,
+        way: String,
     },
     WithdrawCode {
         name: String,
@@ -170,6 +178,8 @@ impl Action {
             Action::RestoreForgotten { .. } => "Restore",
             Action::Invite { replaces, .. } if !replaces.is_empty() => "Replace",
             Action::Invite { .. } => "Invite",
+            Action::Scope { way, .. } if way == "withdraw" => "Withdraw",
+            Action::Scope { .. } => "Change scopes",
             Action::WithdrawCode { .. } => "Withdraw",
             Action::Revoke { .. } => "Revoke",
             Action::TakeBack { .. } => "Take back",
@@ -218,7 +228,7 @@ impl Action {
             A::Unpark { .. } | A::Discard { .. } => Section::Consumers,
             A::Forget { .. } | A::StopForgetting { .. } => Section::Forgetting,
             A::ApproveForgetting { .. } | A::RestoreForgotten { .. } => Section::Forgetting,
-            A::Invite { .. } | A::WithdrawCode { .. } => Section::Devices,
+            A::Invite { .. } | A::Scope { .. } | A::WithdrawCode { .. } => Section::Devices,
             A::Revoke { .. } | A::TakeBack { .. } | A::Retire { .. } => Section::Devices,
         }
     }

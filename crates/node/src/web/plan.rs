@@ -137,11 +137,30 @@ impl Plan {
                             over what was written since.";
                 plan("Restore the forgotten content".to_owned(), note, Statement::Restore(id))
             }
-            Action::Invite { name, address, push, pull, days, replaces } => {
+            Action::Invite { name, address, push, pull, days, scopes, replaces } => {
                 let (address, valid) = (given(&address), given(&days).as_deref().map(in_days).transpose()?);
-                let (push, pull) = (patterns(&push), patterns(&pull));
+                let streams =
+                    || source.inspect(|site| Ok(site.stream_sizes()?.into_iter().map(|it| it.name).collect()));
+                let scopes = given(&scopes).map(|list| crate::peers::scopes::split(&list, streams)).transpose()?;
+                let of_scopes =
+                    scopes.map(|values| gundb_core::tracked::scope::patterns(values.iter().map(|it| it.trim_start())));
+                let (push, pull) = (patterns(&push).or(of_scopes.clone()), patterns(&pull).or(of_scopes));
                 let options = InviteOptions { name, address, push, pull, accepts_any: None, valid };
                 source.inspect(|site| admit::invite(site, overview, options, given(&replaces)))?
+            }
+            Action::Scope { name, scope, way } => {
+                let withdraw = way == "withdraw";
+                let (title, note) = match withdraw {
+                    false => (
+                        format!("Give {} the scope {}", plain(&name), plain(&scope)),
+                        "It gets the rows of that scope, and may write them. Its other rights stay.",
+                    ),
+                    true => (
+                        format!("Withdraw the scope {} from {}", plain(&scope), plain(&name)),
+                        "It keeps the rows that it has, but gets no more. Changes that it has not sent yet stay there.",
+                    ),
+                };
+                plan(title, note, Statement::Scope { name, scope, withdraw })
             }
             Action::WithdrawCode { name } => source.inspect(|site| admit::withdraw_code(site, overview, name))?,
             Action::Retire { site } => {

@@ -19,6 +19,7 @@ use crate::store::Edge;
 use crate::web::source::Source;
 use crate::web::statement::Statement;
 use crate::web::text::count;
+use gundb_site::scopes::Remark;
 
 /// Result of a statement.
 #[derive(Debug, Default)]
@@ -118,8 +119,13 @@ fn at_edge(statement: &Statement, edge: &Edge, directory: &Path, configuration: 
             if let Some(site) = replaced {
                 outcome.notes = edge.revoke_site(site, false)?;
             }
+            let remarks = crate::peers::invite::remarks(edge, options)?.into_iter();
+            outcome.notes.extend(remarks.map(|(Remark::Notice(text) | Remark::Warning(text, _))| text));
         }
         Statement::Revoke { site, undo } => outcome.notes = edge.revoke_site(site, *undo)?,
+        Statement::Scope { name, scope, withdraw } => {
+            outcome.notes = crate::peers::scopes::grant(edge, configuration, name, scope, *withdraw)?;
+        }
         Statement::Retire(site) => outcome.notes = Forgetting::retire_site(edge, site)?,
     }
     outcome.notes.extend(number.and_then(|number| counted(statement, number)));

@@ -71,6 +71,11 @@ pub enum Statement {
         site: String,
         undo: bool,
     },
+    Scope {
+        name: String,
+        scope: String,
+        withdraw: bool,
+    },
     Retire(String),
 }
 
@@ -184,6 +189,10 @@ impl Statement {
                     None => invite,
                 }
             }
+            Statement::Scope { name, scope, withdraw } => {
+                let way = if *withdraw { ", withdraw => true" } else { "" };
+                format!("SELECT gundb.grant_scope({}, {}{way});", literal(name), literal(scope))
+            }
             Statement::Retire(site) => format!("SELECT gundb.retire_site({});", literal(site)),
             Statement::Revoke { site, undo: false } => format!("SELECT gundb.revoke_site({});", literal(site)),
             Statement::Revoke { site, undo: true } => {
@@ -228,6 +237,9 @@ impl Statement {
                 let all = [("address", address.clone()), ("push", push), ("pull", pull), ("valid", valid)];
                 let revoke = replaced.as_deref().map(|site| format!(" &&\ngundb revoke {}", word(site)));
                 format!("gundb invite {}{}{}", word(name), given(all, option), revoke.unwrap_or_default())
+            }
+            Statement::Scope { name, scope, withdraw } => {
+                format!("gundb peer scope {} {}{}", word(name), word(scope), if *withdraw { " --withdraw" } else { "" })
             }
             Statement::Retire(site) => format!("gundb retire {}", word(site)),
             Statement::Revoke { site, undo } => {

@@ -30,6 +30,7 @@ fn retry_counts_once_and_repeats_its_warning() {
     let future = app.get("/v1/events")["clock"].as_str().unwrap().replace(": 1}", ": 9}");
     app.fails(transaction, json!({"events": [{"type": "Sold"}], "depends_on": future}), "409 FAILED_PRECONDITION");
     assert_eq!(each(&app.get("/v1/status")["streams"], "events"), json!([1]));
+    assert_eq!(app.get("/v1/status")["unsent"], 1);
 }
 
 #[test]

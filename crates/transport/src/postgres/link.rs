@@ -35,6 +35,9 @@ pub fn pushed_by(pid: i32) -> String {
     format!("pushed {pid}")
 }
 
+/// Start of the entries among a connection's warnings that are only notices.
+pub const NOTICE: &str = "NOTICE: ";
+
 /// Settings for the format of values, and for notices.
 pub const SPELLING: [(&str, &str); 9] = [
     ("standard_conforming_strings", "on"),
@@ -314,17 +317,24 @@ async fn connected(target: &Target, host: &Host) -> Result<(TcpStream, Option<Pr
             found.map_err(|error| unknown(error.to_string()))?.collect()
         }
     };
-    let mut fault = unknown("it has no address".to_owned());
-    for address in addresses {
-        match TcpStream::connect(address).await {
-            Ok(stream) => {
-                let probing = Probing::begin(&stream, &target.keepalive).map_err(|error| unconnected(host, &error))?;
-                return Ok((stream, probing));
-            }
-            Err(error) => fault = unconnected(host, &error),
+    let stream = connect_to_any(&addresses, target.connect_timeout).await;
+    let stream =
+        stream.ok_or_else(|| unknown("it has no address".to_owned()))?.map_err(|error| unconnected(host, &error))?;
+    let probing = Probing::begin(&stream, &target.keepalive).map_err(|error| unconnected(host, &error))?;
+    Ok((stream, probing))
+}
+
+/// Tries the addresses in their order. Those before the last share half of the time, so that a name whose IPv6 is
+/// broken is still reached by IPv4.
+async fn connect_to_any(addresses: &[std::net::SocketAddr], patience: Duration) -> Option<io::Result<TcpStream>> {
+    let (last, others) = addresses.split_last()?;
+    for address in others {
+        let share = patience / 2 / u32::try_from(others.len()).unwrap_or(u32::MAX);
+        if let Ok(Ok(stream)) = tokio::time::timeout(share, TcpStream::connect(address)).await {
+            return Some(Ok(stream));
         }
     }
-    Err(fault)
+    Some(TcpStream::connect(last).await)
 }
 
 fn place(host: &Host) -> String {
@@ -450,7 +460,7 @@ struct Notifiers {
 /// Maximum number of unread warnings. Further ones are dropped.
 const WARNINGS_MAX: usize = 100;
 
-/// Drives a connection until it ends. Keeps the peer's warnings, and drops its notices.
+/// Drives a connection until it ends. Keeps the peer's warnings. Notices come only to a statement that asks.
 async fn drive<S, T>(
     mut connection: Connection<S, T>,
     notifiers: Notifiers,
@@ -463,11 +473,12 @@ where
     while let Some(message) = std::future::poll_fn(|context| connection.poll_message(context)).await {
         let message = message?;
         if let AsyncMessage::Notice(notice) = &message
-            && notice.severity() == "WARNING"
+            && ["WARNING", "NOTICE"].contains(&notice.severity())
         {
             let mut warnings = warnings.lock().unwrap_or_else(PoisonError::into_inner);
             if warnings.len() < WARNINGS_MAX {
-                warnings.push(notice.message().to_owned());
+                let prefix = if notice.severity() == "NOTICE" { NOTICE } else { "" };
+                warnings.push(format!("{prefix}{}", notice.message()));
             }
         }
         if let AsyncMessage::Notification(notification) = message {
@@ -486,4 +497,23 @@ where
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn address_that_never_answers_leaves_time_for_the_next() {
+        // A listener whose queue is full drops further attempts, as a broken route does.
+        let socket = tokio::net::TcpSocket::new_v4().unwrap();
+        socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+        let mute = socket.listen(0).unwrap();
+        let _queued = TcpStream::connect(mute.local_addr().unwrap()).await.unwrap();
+        let live = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let addresses = [&mute, &live].map(|listener| listener.local_addr().unwrap());
+        let connecting = connect_to_any(&addresses, Duration::from_millis(400));
+        let stream = tokio::time::timeout(Duration::from_secs(20), connecting).await.unwrap().unwrap().unwrap();
+        assert_eq!(stream.peer_addr().unwrap(), addresses[1]);
+    }
 }

@@ -228,6 +228,14 @@ impl Caller {
         row.map_or(Ok(None), |row| value(&row, 0))
     }
 
+    /// Returns the streams that no link takes, with the numbers of their unsent events. Fails before 0.6.0.
+    pub async fn kept_here(&self) -> Result<Vec<(String, u64)>, Fault> {
+        const KEPT: &str =
+            "SELECT stream, events FROM gundb.unsent_events() WHERE stays_here AND events > 0 ORDER BY 1";
+        let rows = self.ask(KEPT, &[]).await?;
+        rows.iter().map(|row| Ok((value(row, 0)?, value::<i64>(row, 1)?.unsigned_abs()))).collect()
+    }
+
     /// Returns the names of all known streams.
     pub async fn known_streams(&self) -> Result<Vec<String>, Fault> {
         let rows = self.ask("SELECT gundb.known_streams()", &[]).await?;

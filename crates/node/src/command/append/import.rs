@@ -10,7 +10,7 @@ use gundb_core::{Clock, Hlc, quantity};
 use crate::command::append::{layout, utc_times};
 use crate::command::{Context, warn, warn_if_ahead};
 use crate::error::{Error, Kind, Reason, Result};
-use crate::site::Site;
+use crate::site::{NO_PEER_TAKES, Site};
 use crate::store::{Appended, New};
 
 /// Maximum bytes of a batch's documents. A single larger event makes a batch of its own.
@@ -238,7 +238,7 @@ impl<'a> Appending<'a> {
     fn warn(&mut self, context: &Context, appended: &[Appended]) -> Result<()> {
         for warning in self.site.warnings(appended)? {
             if self.warnings.len() == WARNINGS_MAX || self.warnings.contains(&warning) {
-                self.has_more_warnings = true;
+                self.has_more_warnings |= !warning.starts_with(NO_PEER_TAKES);
             } else {
                 context.warn(&warning);
                 self.warnings.push(warning);

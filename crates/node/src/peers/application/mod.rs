@@ -102,7 +102,9 @@ impl Application for Counter {
         let mut ids = HashSet::new();
         let distinct = appended.iter().filter(|one| ids.insert(one.id));
         let distinct: Vec<Appended> = distinct.map(|one| Appended { duplicate: false, ..one.clone() }).collect();
-        let warnings = self.edge.append_warnings(&distinct, caller.read.matches(&stream)).map_err(refusal)?;
+        let mut warnings = self.edge.append_warnings(&distinct, caller.read.matches(&stream)).map_err(refusal)?;
+        // The events are stored, so this must not fail the call.
+        warnings.extend(self.edge.stranding_warnings(&distinct).unwrap_or_default());
         Ok(wire::AppendBatchResponse { appended: appended.into_iter().map(appended_of).collect(), warnings })
     }
 
@@ -264,6 +266,12 @@ impl Application for Counter {
                 events.insert(name, count);
             }
         }
+        let unsent = self.edge.unsent().map_err(refusal)?;
+        let streams = Vec::from_iter(events.into_iter().map(|(name, events)| {
+            let found = unsent.iter().find(|unsent| unsent.stream == name);
+            let (unsent, oldest_unsent_ms) = found.map_or((0, 0), |unsent| (unsent.events, unsent.oldest.millis()));
+            wire::StreamStatus { name: name.to_owned(), events, unsent, oldest_unsent_ms }
+        }));
         let peers = self.states.all().into_iter().map(|(name, state)| wire::PeerStatus {
             name,
             url: state.url,
@@ -279,10 +287,8 @@ impl Application for Counter {
             site: own.site.to_string(),
             name: own.name,
             clock: held.to_string(),
-            streams: events
-                .into_iter()
-                .map(|(name, events)| wire::StreamStatus { name: name.to_owned(), events })
-                .collect(),
+            unsent: streams.iter().map(|stream| stream.unsent).sum(),
+            streams,
             peers: peers.collect(),
             clock_ahead_ms: self.edge.clock_ahead().as_millis() as u64,
         })

@@ -35,8 +35,9 @@ pub fn sync_once(
         let obstacle =
             || network.block_on(session.caller.obstacle(&outcome.peer)).map_err(|fault| database_error(&fault));
         let corrected = corrected(outcome, obstacle);
-        let outcome = corrected.as_ref().unwrap_or(outcome);
-        tell(outcome);
+        let outcome = corrected
+            .unwrap_or_else(|| outcome.leaving(&network.block_on(session.caller.kept_here()).unwrap_or_default()));
+        tell(&outcome);
         if !outcome.is_done {
             unsynced.push(outcome.peer.clone());
         }

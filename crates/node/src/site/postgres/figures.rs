@@ -103,7 +103,7 @@ pub fn figures(connection: &Connection) -> Result<Figures> {
 
 fn all_figures(connection: &Connection) -> Result<Figures> {
     let mut figures = Figures::default();
-    for group in [clock_figures, identity, storage, views, waiting] {
+    for group in [clock_figures, identity, storage, views, waiting, unsent] {
         match group(connection, &mut figures) {
             Err(error) if error.sqlstate.as_deref() == Some(LOCKED) => figures.problems.push(error.message),
             outcome => outcome?,
@@ -145,6 +145,20 @@ fn storage(connection: &Connection, figures: &mut Figures) -> Result<()> {
     match row.optional(2)? {
         Some(problem) => figures.problems.push(problem.to_owned()),
         None => figures.bytes = Some(row.parsed(1)?),
+    }
+    Ok(())
+}
+
+fn unsent(connection: &Connection, figures: &mut Figures) -> Result<()> {
+    if connection.value("SELECT (pg_catalog.to_regproc('gundb.unsent_events') IS NULL)::text", &[])? {
+        return Ok(());
+    }
+    // A stream without a row is locked, or it is not known what the peers have.
+    let statement = "SELECT pg_catalog.sum(events)::text, pg_catalog.min(oldest)::text FROM gundb.unsent_events()
+                     HAVING pg_catalog.count(*) = (SELECT pg_catalog.count(*) FROM gundb.stream_table)";
+    if let Some(row) = connection.rows(statement, &[])?.first() {
+        figures.unsent = row.number(0)?.or(Some(0));
+        figures.oldest_unsent = row.optional(1)?.map(|_| row.parsed(1)).transpose()?;
     }
     Ok(())
 }

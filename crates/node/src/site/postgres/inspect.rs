@@ -64,11 +64,22 @@ impl Database {
 
 impl Inspect for Database {
     fn stream_sizes(&self) -> Result<Vec<StreamSize>> {
-        let statement = "SELECT name, rows::text, bytes::text, bytes_a_day::text, problem
-                           FROM gundb.stream ORDER BY name COLLATE \"C\"";
+        // An extension before 0.6.0 lacks the last two columns.
+        let statement = "SELECT name, rows::text, bytes::text, bytes_a_day::text, problem, j->>'unsent',
+                                (greatest(date_part('epoch', (j->>'oldest_unsent')::interval), 0) * 1000)::bigint::text
+                           FROM gundb.stream s, to_jsonb(s) j ORDER BY name COLLATE \"C\"";
         self.all(statement, &[], |row| {
             let (events, bytes, bytes_a_day) = (row.number(1)?, row.number(2)?, row.number(3)?);
-            Ok(StreamSize { name: row.parsed(0)?, events, bytes, bytes_a_day, problem: row.owned(4)? })
+            let (unsent, oldest_unsent_ms) = (row.number(5)?, row.number(6)?);
+            Ok(StreamSize {
+                name: row.parsed(0)?,
+                events,
+                bytes,
+                unsent,
+                oldest_unsent_ms,
+                bytes_a_day,
+                problem: row.owned(4)?,
+            })
         })
     }
 

@@ -91,6 +91,10 @@ impl Trust for Served {
         self.edge.sites()
     }
 
+    fn grant_scope(&self, name: &str, scope: &str, withdraw: bool) -> Result<Vec<String>> {
+        self.run(&Task::GrantScope { name: name.to_owned(), scope: scope.to_owned(), withdraw })
+    }
+
     fn revoke_site(&self, name: &str, undo: bool) -> Result<Vec<String>> {
         self.run(&Task::RevokeSite { name: name.to_owned(), undo })
     }

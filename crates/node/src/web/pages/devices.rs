@@ -81,6 +81,14 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
             (setting("Add a device", "It joins with a secret code, once.", html! {
                 span.main-action { (viewer.button_to(&any_invitation(""), "Invite a device", "/invite")) }
             }))
+            (setting("Scopes", "Give a site the rows of one more shop or clinic, or withdraw them.", html! {
+                form.search action="/action" {
+                    input name="name" required autocomplete="off" placeholder="Site" aria-label="Site" size="10";
+                    input name="scope" required autocomplete="off" placeholder="Scope" aria-label="Scope" size="10";
+                    select name="way" aria-label="Change" { option value="give" { "Give" } option value="withdraw" { "Withdraw" } }
+                    (viewer.submit(&Action::Scope { name: String::new(), scope: String::new(), way: String::new() }))
+                }
+            }))
         }
         @if total > 0 { h2 { "Known devices" } }
         @if total > ENTRIES_MAX || !part.is_empty() { div.tools { (search("name", "Name", &part)) } }

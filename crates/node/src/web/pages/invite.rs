@@ -13,8 +13,8 @@ use crate::web::viewer::Viewer;
 
 /// Returns an invitation without details, which stands for all that replace this site, or none if that is empty.
 pub fn any_invitation(replaces: &str) -> Action {
-    let [name, address, push, pull, days] = [const { String::new() }; 5];
-    Action::Invite { name, address, push, pull, days, replaces: replaces.to_owned() }
+    let [name, address, push, pull, days, scopes] = [const { String::new() }; 6];
+    Action::Invite { name, address, push, pull, days, scopes, replaces: replaces.to_owned() }
 }
 
 pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
@@ -46,6 +46,11 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
                 "Address of this site"
                 input name="address";
                 small { "How the device reaches it, such as " code { (example) } " or " code { "file:///media/stick" } }
+            }
+            label {
+                "Scopes"
+                input name="scopes" placeholder=(if replaced.is_some() { "The same as before" } else { "All" });
+                small { "If tables have scopes, those whose rows it gets, such as " code { "north, south" } }
             }
             (optional("Limit its streams, or change how long the code is valid", html! {
                 label {

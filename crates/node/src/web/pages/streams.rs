@@ -1,5 +1,6 @@
 //! The page Streams: their sizes, and the views and tables that show them.
 
+use gundb_core::restamp::duration_text;
 use maud::{Markup, html};
 
 use crate::error::Result;
@@ -51,6 +52,7 @@ pub fn page(listed: &Listed, age: Age, query: &str) -> Markup {
     let columns = [
         Column::Text("Stream"),
         Column::Figure("Events"),
+        Column::Figure("Not sent"),
         Column::Figure("Size"),
         Column::MinorText("Share of all"),
         Column::MinorFigure("Growth a day"),
@@ -101,6 +103,13 @@ fn row(stream: &StreamSize, listed: &Listed, total_bytes: u64) -> Vec<Markup> {
     vec![
         stream_link(&stream.name),
         stream.events.map_or_else(|| faint("unknown"), |events| html! { (number(events)) }),
+        match stream.unsent {
+            None => faint("unknown"),
+            Some(0) => html! {},
+            Some(events) => html! {
+                (number(events)) " " (faint(&format!("for {}", duration_text(stream.oldest_unsent_ms.unwrap_or(0)))))
+            },
+        },
         size(stream.bytes),
         html! {
             @if let Some(part) = stream.bytes.filter(|_| total_bytes > 0) {
