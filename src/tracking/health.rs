@@ -198,8 +198,8 @@ fn first_value_problems(tracked: &Tracked, label: &str, found: &mut Vec<Problem>
                 column.name,
                 catalog::name_of_site(&site)?
             );
-            let remedy = "Add the column at a site whose definitions count at both, or let one of the two take the other's \
-                          by accept => 'any'.";
+            let remedy = "Add the column at a third site whose definitions both sites trust. Or set accept => 'any' at one \
+                          of the two, so that it trusts the other's definitions.";
             found.push(Problem::warning(Code::FirstValueDisputed, message).advise(remedy));
         }
     }

@@ -65,11 +65,11 @@ fn lost_events<K: Keyring>(
     let problem = Problem::critical(Code::EventsLost, message)
         .figure("events", lost.total())
         .command(
-            "Signed events come back by themselves. To take others back from a site that is in the right hands, run",
+            "Signed events come back by themselves. For the others, choose a site that has them and is not stolen, and run",
             tool.call("take_back_events", "take-back", "NAME"),
         )
         .command(
-            "If there is none, revoke and forget again what was revoked and forgotten after the backup, then run",
+            "If there is no such site, repeat each revocation and order to forget that is newer than the backup, then run",
             tool.either("SELECT gundb.give_up_events();", "gundb take-back --give-up"),
         );
     Ok(Some(problem))

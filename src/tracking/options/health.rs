@@ -139,8 +139,8 @@ impl Findings {
                 if are_ranges { (Status::Critical, ", so numbers may repeat") } else { (Status::Warning, "") };
             let opening =
                 format!("Site {} has not confirmed the options that hold here{harm}", catalog::name_of_site(&site)?);
-            let advice = "Update gundb there, and exchange events with it. If definitions of one site do not count at the \
-                          other, give both the same options. If it is gone, retire it.";
+            let advice = "Update gundb there, and exchange events with it. If one site does not trust the other's \
+                          definitions, give the same options at both. If that site is gone, retire it.";
             for label in labels.iter().filter(|_| !silent.contains(&site)) {
                 self.add(Code::OptionsUnconfirmed, status, &opening, advice, label);
             }
@@ -158,8 +158,8 @@ impl Findings {
                     "Site {} was given number {number}, which another site has, in schema",
                     catalog::name_of_site(&site)?
                 );
-                let advice =
-                    "It gets a new number. Look for numbers of documents that both have used. This is told for a week.";
+                let advice = "It gets a new number. Look for document numbers, such as those of invoices, that both sites \
+                              have used. This alarm ends after a week.";
                 self.add(Code::NumberGivenTwice, Status::Critical, opening, advice, &schema);
             }
         }

@@ -15,8 +15,9 @@ use pgrx::pg_sys::{AccessShareLock, Datum, Oid};
 const SCANNED_BYTES_MAX: i64 = 16 << 20;
 
 /// Leads to the query for such rows.
-pub const ADVICE: &str = "Any UPDATE moves such a row to the parent that has its key now. If that may be a stranger, \
-                          change or delete the row instead. This lists them:";
+pub const ADVICE: &str = "Any UPDATE of one of these rows moves it to the scope of the row that it now refers to. If that \
+                          may be an unrelated row with the same key, correct the reference or delete the row instead. \
+                          This lists them:";
 
 sql_function! {
     /// `strays(table)`

@@ -236,7 +236,7 @@ fn running_copy(tool: Tool) -> Problem {
         Problem::critical(Code::CopyRunning, message).command("Nothing is lost. In one of the copies, run", rename);
     match tool {
         Tool::Sql => problem.command("If the other copy is gone, run here", "SELECT gundb.take_over();"),
-        Tool::Shell => problem.advise("In the other one, this ends a day after the copy's last event."),
+        Tool::Shell => problem.advise("In the other copy, this alarm ends a day after the last of those events."),
     }
 }
 

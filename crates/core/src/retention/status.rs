@@ -268,7 +268,7 @@ pub fn finding(
         );
         Problem::critical(Code::RetentionGap, message)
             .about(stream)
-            .advise("Connect a site that still has them. A device brings those of other sites only after a day.")
+            .advise("Connect a site that still has them. A device sends events of other sites only after a day.")
             .command("To do without them, run", tool.call("accept_gap", "stream accept-gap", stream))
     };
     let of_group = |stream: &str| retained.get(&group_of(stream).filter(|group| group != stream)?)?.as_ref();

@@ -362,7 +362,8 @@ impl Advice<'_> {
         let acted = Vec::from_iter(acted.filter(|it| !self.is_settled(it) && !is_time(it)).map(|it| it.name.as_str()));
         let home_by = |is_it: &dyn Fn(&Column) -> bool| {
             let by = table.columns.iter().find(|column| is_it(column)).map(|column| &column.name);
-            by.map(|by| format!(". {{\"home\": {{\"by\": \"{by}\"}}}} refuses the second instead")).unwrap_or_default()
+            by.map(|by| format!(". With {{\"home\": {{\"by\": \"{by}\"}}}}, only one site may change each row"))
+                .unwrap_or_default()
         };
         if !acted.is_empty() && !self.options.has_home() {
             let (columns, remedy) = (acted.join(", "), home_by(&|column| column.has_sequence));

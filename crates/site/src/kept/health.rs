@@ -98,14 +98,19 @@ fn stale(
         (
             REVERTS,
             format!(
-                "cannot follow {count} of dropped events, such as {id}. These still count, \
-                 and twice if they were forgotten and restored"
+                "cannot follow {count} of dropped events, such as {id}. The reverted events still count in the view. \
+                 An event that was forgotten and then restored counts twice"
             ),
         )
     });
     let forgotten = orders.first().map(|id| {
         let (count, id) = (quantity(orders.len() as u64, "order"), String::from_utf8_lossy(id));
-        (FORGOTTEN, format!("lack the values that stay after {count} to forget, such as {id}, since a row goes whole"))
+        (
+            FORGOTTEN,
+            format!(
+                "lack the values that stay after {count} to forget, such as {id}. An order removes a whole kept row"
+            ),
+        )
     });
     let left_out = (state.left_out > 0)
         .then(|| (LEFT_OUT, format!("lack {} that the view could not use", quantity(state.left_out, "dropped event"))));

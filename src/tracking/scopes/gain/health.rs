@@ -53,8 +53,8 @@ pub fn problems(group: &str, tables: &[Rc<Tracked>]) -> Result<Vec<Problem>> {
         return Ok(found);
     } else if let unsent @ 1.. = gained.iter().map(|it| old_stream::count_unsent(it)).sum::<Result<u64>>()? {
         let message = format!("No peer has {} from before this site switched to scopes.", quantity(unsent, "change"));
-        let advice =
-            "Exchange events with the hub. The link must carry the tables' old streams, and at this end all scopes.";
+        let advice = "Exchange events with the hub. The link must carry the streams that the tables had before their \
+                      scopes. This site's own filters for the hub must also let all scopes through.";
         found.push(Problem::warning(Code::ChangesUnsent, message).figure("changes", unsent).advise(advice));
     } else if !links.iter().any(brings_all) && gained.iter().all(|it| old_stream::unswitched_peer(it, &links).is_none())
     {
