@@ -59,6 +59,7 @@ fn health_names_a_missing_daemon_a_paused_peer_and_events_that_a_view_lacks() {
         "copies",
         "clocks",
         "rebuild",
+        "tables",
         "self_check",
         "forgotten",
         "history",

@@ -78,7 +78,8 @@ fn peer_status_of_a_killed_daemon_is_ignored() {
     assert!(boat.directory.join("peers.json").exists(), "it was left behind");
     assert_eq!(boat.peer("shore")["now"], serde_json::Value::Null);
     let figures = boat.says(&["status", "--prometheus"]);
-    assert_eq!(figures.matches(",peer=\"shore\"} 0\n").count(), 2, "{figures}");
+    // It is neither connected nor synced, and has nothing to send.
+    assert_eq!(figures.matches(",peer=\"shore\"} 0\n").count(), 3, "{figures}");
     at_shore.stop();
 }
 
