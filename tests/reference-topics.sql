@@ -44,7 +44,7 @@ INSERT INTO topic (page, title, introduction, names) VALUES
        acknowledge, gundb.forgotten}'),
     (1, 'Retention', '[Retention](retention.md) has the rules.', '{set_retention, approve_deletion, close_history, accept_gap, keep_view, gundb.retention}'),
     (1, 'Clocks and causality', 'Who wrote an event, and which events its author had seen.',
-     '{site_clock, clock_at, context, happened_before, concurrent, author_of}'),
+     '{site_clock, clock_at, context, happened_before, concurrent}'),
     (1, 'CRDT values', 'Counters, sets, flags, registers and maps that merge. [CRDT values](crdt.md) has examples.',
      '{value, merge, add, subtract, sum, remaining, transfer, replica, put, remove, contains, set, clear, enable,
        disable, reissue, inspect}'),
@@ -58,7 +58,7 @@ INSERT INTO topic (page, title, introduction, names) VALUES
      '{grant_admin, grant_gateway, reset, uninstall}'),
 
     (2, 'Dots, clocks and timestamps', 'Functions for the values that identify and order events.',
-     '{dot, dot_name, dot_named, id_of, site_of, stream_of, lane_of, seq_of, stream_id, stream_regclass, clock_of,
+     '{author_of, dot, dot_name, dot_named, id_of, site_of, stream_of, lane_of, seq_of, stream_id, stream_regclass, clock_of,
        clock_covers, clock_join, clock_meet, clock_difference, clock_digest, clock_entries, events_after, hlc_now,
        hlc_bound, causal_sort, min, max, min_hlc, max_hlc}'),
     (2, 'Kept state', '[Figures that outlive their events](kept-views.md) has the rules.',

@@ -35,6 +35,12 @@ pub fn scoped_with(member: &str, text: &str) -> Result<Vec<String>> {
     read(&statement, &[member, text].map(arg::text), |row| row.text(1))
 }
 
+/// Returns true if this site, or a former identity of it, has given a table scopes.
+pub fn has_declared_scopes() -> Result<bool> {
+    let sites = read(&format!("SELECT DISTINCT site FROM ({SCOPED}) s"), &[], |row| row.uuid(1))?;
+    Ok(super::own_sites()?.iter().any(|own| sites.contains(own.0.as_bytes())))
+}
+
 /// Returns the own streams of the tables with scopes, each with its group. With a peer, those are left out whose scopes
 /// that peer has declared.
 pub fn scoped_tables(peer: Option<&str>) -> Result<Vec<(String, String)>> {

@@ -36,6 +36,7 @@ pub fn link_filters() -> Result<Vec<LinkFilters>> {
             accepts_any: row.bool(8)?,
             takes_only_own: row.bool(9).unwrap_or(false),
             holds: None,
+            is_partial: false,
             outward: filters([2, 3]),
             inward: filters([4, 5]),
         })

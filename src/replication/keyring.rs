@@ -141,6 +141,10 @@ impl Keyring for Keys {
         catalog::has_unsigned_runs()
     }
 
+    fn gives_scopes(&self) -> Result<bool> {
+        catalog::has_declared_scopes()
+    }
+
     fn require_signatures(&self) -> Result<Option<bool>> {
         Ok(crate::settings::require_signatures())
     }

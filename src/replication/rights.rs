@@ -29,18 +29,22 @@ pub fn record_peer(before: Option<&Peer>, peer: &Peer) -> Result<()> {
 }
 
 /// Moves the grant of an invitation's role to the invited site, so that a later word about that site replaces it.
-pub fn fold_grant(name: &str) -> Result<()> {
+/// Returns the rights that have moved.
+pub fn fold_grant(name: &str) -> Result<Option<Rights>> {
     let role = format!("gundb_{name}");
-    let Some((_, grant)) = catalog::grants()?.into_iter().find(|(other, _)| *other == role) else { return Ok(()) };
+    let Some((_, grant)) = catalog::grants()?.into_iter().find(|(other, _)| *other == role) else { return Ok(None) };
     // Dumps have no invitations.
     if catalog::invitation_for(name)?.is_some_and(|code| code.role.as_ref() != Some(&role)) {
-        return Ok(());
+        return Ok(None);
     }
-    let replace = |rights: &mut Rights| *rights = grant.clone();
+    // Terms without any pattern are those of a code that only gives a key.
+    let pull = if grant.push.is_empty() && grant.pull.is_empty() { vec!["!*".to_owned()] } else { grant.pull.clone() };
+    let moved = Rights { pull, ..grant.clone() };
+    let replace = |rights: &mut Rights| *rights = moved.clone();
     let is_invited = keyring::decide(|keys| gundb_trust::rights::change_invited(keys, name, replace))?.is_some();
-    if is_invited || catalog::invitation_for(name)?.is_some() {
-        catalog::end_grant(&role)?;
-        record_grant(&role, Some(&grant), None)?;
+    if !is_invited && catalog::invitation_for(name)?.is_none() {
+        return Ok(None);
     }
-    Ok(())
+    catalog::end_grant(&role)?;
+    record_grant(&role, Some(&grant), None).map(|()| Some(moved))
 }

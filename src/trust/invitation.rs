@@ -28,8 +28,9 @@ sql_function! {
         let name = call.required(call.text(0), "name")?;
         peer::check_name(name)?;
         // The code is the newer word.
-        rights::fold_grant(name)?;
+        let granted = rights::fold_grant(name)?;
         let (terms, address) = usual(name, call.text(1))?;
+        let terms = granted.into_iter().fold(terms, Terms::with_rights);
         let (push, pull) = (peer::patterns(call, 2, "push")?, peer::patterns(call, 3, "pull")?);
         let is_asked = pull.is_some();
         let mut terms = terms.with(push, pull, peer::accepts_any(call, 4)?);

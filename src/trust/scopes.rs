@@ -11,7 +11,7 @@ use gundb_core::StreamId;
 use gundb_core::sync::filter::Filter;
 use gundb_core::tracked::scope::ScopeChange;
 use gundb_site::scopes::{Groups, Remark};
-use gundb_trust::rights::{Rights, change_invited};
+use gundb_trust::rights::{Rights, change_invited, sites_named};
 use gundb_trust::{Inviters, Keyring, Terms};
 use std::collections::BTreeSet;
 
@@ -30,6 +30,15 @@ sql_function! {
         if !(is_invited || is_peer || has_role) {
             let error = Error::new(state::UNDEFINED_OBJECT, format!("site \"{name:.100}\" is neither invited nor a peer"));
             return Err(error.hint("gundb.peer_status lists the peers. Call this at the site that has invited it.").into());
+        }
+        if !is_granted {
+            let gives = |grant: &Grant| {
+                let mut other = grant.clone();
+                change.apply(&mut other.push, &mut other.pull);
+                other != *grant
+            };
+            let roles = catalog::grants()?.into_iter().filter(|(role, grant)| !role.starts_with("gundb_") && gives(grant));
+            roles.take(1).try_for_each(|(role, _)| warn_of_open_codes(&role, |other| other == name))?;
         }
         peer::begin_peering()?;
         held()?.and_then(|held| groups.warn_if_empty(&value, &held)).map_or(Ok(()), say)?;
@@ -63,9 +72,11 @@ fn change_peer(name: &str, change: ScopeChange) -> Result<bool> {
 /// Changes the grants of the roles as which a site connects. Returns false if there is none.
 fn change_roles(name: &str, change: ScopeChange) -> Result<bool> {
     let (links, mut has_role) = (catalog::link_filters()?, false);
+    let sites = keyring::read(|keys| sites_named(keys, name))?;
+    let is_named = |link: &&LinkFilters| link.site.is_some_and(|site| sites.contains(&site));
     for (role, before) in catalog::grants()? {
         let (own, others): (Vec<&LinkFilters>, _) =
-            links.iter().filter(|link| link.role.as_ref() == Some(&role)).partition(|link| link.peer == name);
+            links.iter().filter(|link| link.role.as_ref() == Some(&role)).partition(is_named);
         if own.is_empty() {
             continue;
         }
@@ -75,6 +86,11 @@ fn change_roles(name: &str, change: ScopeChange) -> Result<bool> {
                 Error::new(state::WRONG_STATE, message).detail(format!("Site \"{}\" uses that role too.", other.peer));
             return Err(error.hint("Invite the site with an address that names no role.").into());
         }
+        if sites.len() > 1 {
+            let error = Error::new(state::WRONG_STATE, format!("several sites have the name \"{name}\""));
+            return Err(error.hint("Revoke the wrong one, or give the UUID in place of the name.").into());
+        }
+        warn_of_open_codes(&role, |other| other != name)?;
         let mut grant: Grant = before.clone();
         change.apply(&mut grant.push, &mut grant.pull);
         catalog::set_grant(&role, &grant)?;
@@ -82,6 +98,17 @@ fn change_roles(name: &str, change: ScopeChange) -> Result<bool> {
         has_role = true;
     }
     Ok(has_role)
+}
+
+/// Warns of the sites that may yet join as a role with a grant. A code does not say which role its address names.
+fn warn_of_open_codes(role: &str, is_concerned: impl Fn(&str) -> bool) -> Result<()> {
+    for name in catalog::invited_without_role()?.into_iter().filter(|name| is_concerned(name)) {
+        if keyring::read(|keys| sites_named(keys, &name))?.is_empty() {
+            let message = format!("if \"{name}\" joins as role \"{role}\", it gets the scopes of that role's grant");
+            boundary::warning_with_hint(message, "If so, invite it again with an address that names no role.")?;
+        }
+    }
+    Ok(())
 }
 
 /// Gives the scopes in an invitation the form that their column prints.

@@ -65,6 +65,10 @@ pub trait Keyring {
     fn is_updated(&self) -> Result<bool, Self::Error> {
         Ok(false)
     }
+    /// Returns true if this site has given tables their scopes, so that events which it has lost may withdraw some.
+    fn gives_scopes(&self) -> Result<bool, Self::Error> {
+        Ok(false)
+    }
     /// Returns the setting `require_signatures`; None for `auto`.
     fn require_signatures(&self) -> Result<Option<bool>, Self::Error> {
         noted_requirement(self)

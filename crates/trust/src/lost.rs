@@ -17,6 +17,7 @@ use crate::register::{Register, site_of_peer};
 use crate::rights::{RIGHTS_CHANGED, unapplied};
 use crate::signatures::Author;
 use crate::{Change, Decided, Denial, Keyring, arrears};
+use gundb_core::sync::filter::system_stream;
 
 /// Start of the names of the notes with events that this site does without.
 const GIVEN_UP: &str = "given-up/";
@@ -69,6 +70,8 @@ pub(crate) struct Lost {
     settled: Clock,
     /// True if `holders` differs from the stored note.
     is_changed: bool,
+    /// True if the lost events may withdraw scopes from any peer.
+    may_withdraw: bool,
 }
 
 impl Lost {
@@ -81,7 +84,7 @@ impl Lost {
         let own = keyring.site();
         let mut holders: Vec<Holder> = read_note(keyring, &note_name(own))?.unwrap_or_default();
         if holders.is_empty() && holds.is_empty() {
-            return Ok(Lost { own, holders, settled: Clock::new(), is_changed: false });
+            return Ok(Lost { own, holders, settled: Clock::new(), is_changed: false, may_withdraw: false });
         }
         let settled = keyring.clock()?.join(&given_up(keyring)?);
         let dropped = keyring.dropped_streams()?;
@@ -104,7 +107,9 @@ impl Lost {
                 is_changed = true;
             }
         }
-        Ok(Lost { own, holders, settled, is_changed })
+        let has_definitions = |holder: &Holder| lost(&holder.holds).origins().any(|(_, it)| it == system_stream());
+        let may_withdraw = holders.iter().any(has_definitions) && keyring.gives_scopes()?;
+        Ok(Lost { own, holders, settled, is_changed, may_withdraw })
     }
 
     /// Returns the treatment of a peer. `site` is None for one that has never answered.
@@ -112,7 +117,7 @@ impl Lost {
         let is_invited = || site.and_then(|site| register.terms_of(site)).is_some_and(|terms| terms.has_way());
         if self.sources().any(|source| Some(source) == site) {
             Recovery::TakingBack
-        } else if !self.holders.is_empty() && (!accepts_any || is_invited()) {
+        } else if !self.holders.is_empty() && (!accepts_any || self.may_withdraw || is_invited()) {
             Recovery::Withholding
         } else {
             Recovery::None

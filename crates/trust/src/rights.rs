@@ -6,7 +6,7 @@
 //!
 //! Invariant: while a table lacks a change, the site sends no events.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::{Event, SiteId};
 use serde::{Deserialize, Serialize};
@@ -76,7 +76,8 @@ impl Terms {
         Rights { push: self.push.clone(), pull: self.pull.clone(), accepts_any: self.accepts_any }
     }
 
-    fn with_rights(self, Rights { push, pull, accepts_any }: Rights) -> Terms {
+    /// Returns the terms with other rights.
+    pub fn with_rights(self, Rights { push, pull, accepts_any }: Rights) -> Terms {
         Terms { name: self.name, push, pull, accepts_any }
     }
 }
@@ -108,7 +109,26 @@ pub fn restore<K: Keyring>(keyring: &K) -> Decided<(), K> {
     Ok(((), lacking.flat_map(apply).collect()))
 }
 
-/// Changes the rights of the sites that this one has admitted under a name, and of the open code for it. Returns the
+/// Returns the last code for a name, if it gives a way here, and no site has joined with it.
+pub(crate) fn unused_code<K: Keyring>(
+    keyring: &K,
+    register: &Register,
+    name: &str,
+) -> Result<Option<Invitation>, K::Error> {
+    let is_used = |code: &Invitation| register.admitted().any(|one| one.data.invitation == code.key.fingerprint());
+    Ok(keyring.invitation_for(name)?.filter(|code| code.terms.has_way() && !is_used(code)))
+}
+
+/// Returns the sites that have a name here. A name that a site has given itself counts only if no code has it.
+pub fn sites_named<K: Keyring>(keyring: &K, name: &str) -> Result<BTreeSet<SiteId>, K::Error> {
+    let register = Register::read(keyring)?;
+    match unused_code(keyring, &register, name)? {
+        Some(_) => Ok(register.invited().remove(name).into_iter().flatten().collect()),
+        None => register.named(keyring, name),
+    }
+}
+
+/// Changes the rights of the sites that this one has admitted under a name, and of the unused code for it. Returns the
 /// new terms; None if there is neither.
 pub fn change_invited<K: Keyring>(keyring: &K, name: &str, change: impl Fn(&mut Rights)) -> Decided<Option<Terms>, K> {
     let register = Register::read(keyring)?;
@@ -130,12 +150,8 @@ pub fn change_invited<K: Keyring>(keyring: &K, name: &str, change: impl Fn(&mut 
         let known = register.known.get(&site).filter(|known| known.terms != terms);
         changes.extend(known.map(|known| crate::register::Known { terms, ..known.clone() }.change()));
     }
-    let is_open = |code: &Invitation| {
-        code.terms.has_way()
-            && code.expires_ms >= keyring.now_ms()
-            && register.admitted().all(|one| one.data.invitation != code.key.fingerprint())
-    };
-    if let Some(code) = keyring.invitation_for(name)?.filter(is_open) {
+    // An expired code counts too, since the next one inherits its rights.
+    if let Some(code) = unused_code(keyring, &register, name)? {
         let before = present_terms(&register.rights, code.key.fingerprint(), code.terms.clone());
         let terms = changed(code.key.fingerprint(), &before, &mut changes);
         changes.push(Change::Invite(Invitation { terms, ..code }));

@@ -128,7 +128,10 @@ impl ScopeChange<'_> {
     }
 
     fn withdraw(&self, patterns: &mut Vec<String>) {
+        let had_any = !patterns.is_empty();
         patterns.retain(|other| other.starts_with('!') || !self.is_named_by(other));
+        // A code without any pattern only gives a key.
+        patterns.extend((had_any && patterns.is_empty()).then(|| NO_SCOPE.to_owned()));
         if self.is_carried(patterns, self.value) {
             patterns.push(format!("!{}", pattern(self.value)));
         }
@@ -169,6 +172,7 @@ mod tests {
             ("* !*/* */north */south", "* !*/* */north"),
             ("* !*/* scope/south prices/s*", "* !*/* prices/s* !*/south"),
             ("*", "* !*/south"),
+            ("*/south", "!*/*"),
             ("* !*/south", "* !*/south"),
             ("", ""),
         ] {

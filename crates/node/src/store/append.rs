@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use gundb_core::forget::{FORGOTTEN, NewEvent, is_shortened};
+use gundb_core::sync::filter::Filter;
 use gundb_core::tracked::CARRIED;
 use gundb_core::{Clock, Dot, Event, Hlc, Json, JsonProblem, Limits, STREAM_DECLARED, StreamId, TooLarge};
 use gundb_site::append::{Invalid, check_key, check_type};
@@ -18,8 +19,9 @@ use crate::store::definitions::Stream;
 use crate::store::dropped_keys::dropped_of_key;
 use crate::store::frames::DATA_BYTES_MAX;
 use crate::store::reader::Reader;
+use crate::store::routing::Router;
+use crate::store::tables;
 use crate::store::transaction::{EventSource, StoreTransaction, now_ms, random, uuid_v7};
-use crate::store::{routing, tables};
 
 const DEPTH_MAX: usize = 1_000;
 
@@ -103,13 +105,23 @@ struct Ready {
 impl Edge {
     /// Appends events as one transaction, all or none. Every event covered by `depends_on` must be held here.
     pub fn append(&self, events: Vec<New>, depends_on: Option<Clock>) -> Result<Vec<Appended>> {
+        self.append_within(None, events, depends_on)
+    }
+
+    /// Like [`Edge::append`], for a caller whose events of tables may go only to the scopes that a filter matches.
+    pub(crate) fn append_within(
+        &self,
+        allowed: Option<Filter>,
+        events: Vec<New>,
+        depends_on: Option<Clock>,
+    ) -> Result<Vec<Appended>> {
         // Validate before calling the writer thread, to keep its work short.
         let ready = events.into_iter().enumerate();
         let ready = ready.map(|(at, new)| Ready::of(new).map_err(|why| why.of_event(at)));
         let ready = ready.collect::<Result<Vec<_>>>()?;
         self.writer.call(false, move |writing| {
             writing.has_appended = true;
-            let routed = routed(writing, &ready)?;
+            let routed = routed(writing, allowed.as_ref(), &ready)?;
             append(writing, routed.as_deref().unwrap_or(&ready), depends_on.as_ref())
         })
     }
@@ -166,15 +178,20 @@ fn canonical(what: &str, text: &str) -> Result<(String, Json)> {
 }
 
 /// Sends the events of tables with scopes to those scopes, and declares the new ones. Returns None if there are none.
-fn routed(writing: &mut StoreTransaction<'_, '_>, ready: &[Ready]) -> Result<Option<Vec<Ready>>> {
+fn routed(
+    writing: &mut StoreTransaction<'_, '_>,
+    allowed: Option<&Filter>,
+    ready: &[Ready],
+) -> Result<Option<Vec<Ready>>> {
     let tables = &writing.state.definitions.scoped_tables;
     if !tables.iter().any(|table| ready.iter().any(|one| one.new.stream == table.stream)) {
         return Ok(None);
     }
     let (mut all, mut scopes) = (Vec::<Ready>::new(), BTreeSet::new());
+    let allowed = allowed.cloned().unwrap_or_else(Filter::all);
+    let mut router = Router::new(writing, &allowed);
     for (at, one) in ready.iter().enumerate() {
-        let place = routing::route(writing, &one.new, &one.value, all.iter().map(|earlier| &earlier.new));
-        all.push(match place.map_err(|why| why.of_event(at))? {
+        all.push(match router.route(&one.new, &one.value).map_err(|why| why.of_event(at))? {
             None => one.clone(),
             Some((stream, key)) => {
                 scopes.insert(stream.clone());

@@ -80,10 +80,8 @@ fn peers(log: &impl Parts, heard: &Heard) -> Peers {
         takes_only_own: word.takes_only_own,
         outward: [link.outward, vec![filter(&word.their_pull)]].concat(),
         inward: [link.inward, vec![filter(&word.their_push)]].concat(),
-        holds: Some(match word.is_whole {
-            true => word.holds.clone(),
-            false => word.holds.join(&log.cached_clock().restrict(|site, _| site != own)),
-        }),
+        holds: Some(word.holds.clone()),
+        is_partial: !word.is_whole,
         ..link
     };
     let link = |peer, push, pull| PeerLink { peer, outward: vec![push], inward: vec![pull], ..PeerLink::default() };

@@ -11,6 +11,8 @@ use crate::durable::keep_owner;
 const FILE_NAME: &str = "reserve";
 /// Size of the file. On a very small disk it takes a quarter.
 const BYTES: u64 = 2 << 20;
+/// More than lazy commits write before they are synced.
+const SHORT_BYTES: u64 = 64 << 20;
 
 /// The reserve of a store. A failure to keep it stops nothing.
 #[derive(Debug, Default)]
@@ -49,6 +51,11 @@ impl Reserve {
             }
         }
         self.is_whole = fs::metadata(&path).is_ok_and(|file| file.len() >= wanted);
+    }
+
+    /// Returns true if lazy commits might not fit on the disk.
+    pub fn is_disk_short(&self) -> bool {
+        self.directory.as_deref().and_then(measure).is_some_and(|(free, _)| free < SHORT_BYTES)
     }
 
     /// Gives the reserve up if the disk is nearly full. Runs before any other commit.

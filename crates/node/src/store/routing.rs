@@ -2,10 +2,15 @@
 //!
 //! Invariant: an event goes to the scope in which its row lives. A device moves no row.
 
+use std::cell::OnceCell;
+use std::collections::{BTreeSet, HashMap};
+
 use gundb_core::forget::Log;
+use gundb_core::sync::filter::Filter;
 use gundb_core::tracked::scope::{self, ScopeType};
 use gundb_core::tracked::{CARRIED, DELETED, INSERTED};
 use gundb_core::{Event, StreamId, StreamName};
+use gundb_site::delivery::Peers;
 use serde_json::Value;
 
 use crate::error::{Error, Kind, Result};
@@ -15,73 +20,94 @@ use crate::store::link_states::stored_peers;
 use crate::store::reader::Reader;
 use crate::store::transaction::StoreTransaction;
 
-/// Returns the stream and the key of an event in its table's scopes. Returns None if it stays in the stream that it
-/// names. `earlier` are the events before it in the same call, which have been routed.
-pub fn route<'a>(
-    writing: &StoreTransaction<'_, '_>,
-    new: &New,
-    data: &Value,
-    earlier: impl Iterator<Item = &'a New>,
-) -> Result<Option<(String, String)>> {
-    let Some(table) = writing.state.definitions.scoped_tables.iter().find(|table| table.stream == new.stream) else {
-        return Ok(None);
-    };
-    // Programs from before the scopes count versions in the old stream, and repeat appends that are stored there.
-    let is_repeated = |id| writing.tables.events_of_id(StreamId::of_name(&table.stream), id).map(|it| !it.is_empty());
-    if table.has_gained && new.expected_version.is_some() || new.id.as_ref().map_or(Ok(false), is_repeated)? {
-        return Ok(None);
-    }
-    let router = Router { writing, table, earlier: earlier.collect() };
-    match router.scope_of(new, data) {
-        Ok(stream) => Ok(new.key.as_ref().map(|key| (stream, format!("{}/{key}", table.stream)))),
-        // The hub copies such late events into their scopes.
-        Err(error) if error.kind == Kind::Invalid && table.has_gained => {
-            if stored_peers(writing).is_sent_to_nobody(&table.stream) { Err(error) } else { Ok(None) }
-        }
-        Err(error) => Err(error),
-    }
-}
-
-struct Router<'a, 'b, 'c> {
+/// Routes the events of one call, in their order.
+pub struct Router<'a, 'b, 'c> {
     writing: &'a StoreTransaction<'b, 'c>,
-    table: &'a ScopedTable,
-    earlier: Vec<&'a New>,
+    /// The streams to which the caller may append. The router knows of no other scope.
+    allowed: &'a Filter,
+    /// The scopes among these that have events here.
+    held: Vec<&'a str>,
+    peers: OnceCell<Peers>,
+    /// For each key of the events so far, its scope, and true unless the last event deletes the row.
+    earlier: HashMap<String, (String, bool)>,
 }
 
-impl Router<'_, '_, '_> {
-    fn scope_of(&self, new: &New, data: &Value) -> Result<String> {
-        let ScopedTable { stream: table, group, .. } = self.table;
+impl<'a, 'b, 'c> Router<'a, 'b, 'c> {
+    pub fn new(writing: &'a StoreTransaction<'b, 'c>, allowed: &'a Filter) -> Self {
+        let ids = BTreeSet::from_iter(writing.state.clock.origins().map(|(_, stream)| stream));
+        let streams = writing.state.definitions.streams.iter();
+        let held =
+            streams.filter(|(name, stream)| name.contains('/') && ids.contains(&stream.id) && allowed.matches(name));
+        let held = held.map(|(name, _)| name.as_str()).collect();
+        Router { writing, allowed, held, peers: OnceCell::new(), earlier: HashMap::new() }
+    }
+
+    /// Returns the stream and the key of an event in its table's scopes. Returns None if it stays in the stream that it
+    /// names.
+    pub fn route(&mut self, new: &New, data: &Value) -> Result<Option<(String, String)>> {
+        let place = self.place(new, data)?;
+        if let Some((stream, key)) = place.clone().or_else(|| Some((new.stream.clone(), new.key.clone()?))) {
+            self.earlier.insert(key, (stream, new.kind != DELETED));
+        }
+        Ok(place)
+    }
+
+    fn place(&self, new: &New, data: &Value) -> Result<Option<(String, String)>> {
+        let tables = &self.writing.state.definitions.scoped_tables;
+        let Some(table) = tables.iter().find(|table| table.stream == new.stream) else { return Ok(None) };
+        // Programs from before the scopes count versions in the old stream, and repeat appends that are stored there.
+        let old_stream = StreamId::of_name(&table.stream);
+        let is_repeated = |id| self.writing.tables.events_of_id(old_stream, id).map(|it| !it.is_empty());
+        if table.has_gained && new.expected_version.is_some() || new.id.as_ref().map_or(Ok(false), is_repeated)? {
+            return Ok(None);
+        }
+        match self.scope_of(table, new, data) {
+            Ok(stream) => Ok(new.key.as_ref().map(|key| (stream, format!("{}/{key}", table.stream)))),
+            // The hub copies such late events into their scopes.
+            Err(error) if error.kind == Kind::Invalid && table.has_gained && self.is_sent(&table.stream) => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
+    fn is_sent(&self, stream: &str) -> bool {
+        !self.peers.get_or_init(|| stored_peers(self.writing)).is_sent_to_nobody(stream)
+    }
+
+    fn scope_of(&self, table: &ScopedTable, new: &New, data: &Value) -> Result<String> {
+        let ScopedTable { stream: name, group, .. } = table;
         let invalid = |message: String, hint: String| Err(Error::new(Kind::Invalid, message).hint(hint));
         let Some(key) = &new.key else {
-            return invalid(format!("an event of table \"{table}\" needs a key"), "Give the row's key.".to_owned());
+            return invalid(format!("an event of table \"{name}\" needs a key"), "Give the row's key.".to_owned());
         };
-        let (present, named) = (self.home(&format!("{table}/{key}"), new.kind == INSERTED)?, self.named(data)?);
-        let stream = match (present, named) {
+        let present = self.home(group, &format!("{name}/{key}"), new.kind == INSERTED)?;
+        let stream = match (present, self.named(table, data)?) {
             (Some(present), Some(named)) if present != named => {
-                let message = format!("row {key} of table \"{table}\" is in \"{present}\", not in \"{named}\"");
+                let message = format!("row {key} of table \"{name}\" is in \"{present}\", not in \"{named}\"");
                 return invalid(message, "A device cannot move a row. Change its scope at a database.".to_owned());
             }
             (Some(stream), _) | (None, Some(stream)) => stream,
             (None, None) if new.kind != INSERTED => {
-                let message = format!("table \"{table}\" has no row {key} in the scopes that this site holds");
-                return invalid(
-                    message,
-                    format!("Exchange events first, or append to \"{group}/VALUE\" with the key {table}/{key}."),
-                );
+                let message =
+                    format!("table \"{name}\" has no row {key} in the scopes that you may write at this site");
+                let hint = format!("Exchange events first, or append to \"{group}/VALUE\" with the key {name}/{key}.");
+                return invalid(message, hint);
             }
-            (None, None) => match self.held_scopes().as_slice() {
-                [only] if self.table.parent.is_none() || self.parent_key(data).is_none() => only.clone(),
+            (None, None) => match Vec::from_iter(self.held_of(group)).as_slice() {
+                [only] if self.parent_key(table, data).is_none() => (*only).to_owned(),
                 _ => {
-                    let hint = match &self.table.parent {
+                    let hint = match &table.parent {
                         Some((parent, _)) => format!("Refer to a row of \"{parent}\" that this site holds."),
-                        None => format!("Give \"{}\" in the data.", self.table.column),
+                        None => format!("Give \"{}\" in the data.", table.column),
                     };
-                    return invalid(format!("cannot tell the scope of the new row of table \"{table}\""), hint);
+                    return invalid(format!("cannot tell the scope of the new row of table \"{name}\""), hint);
                 }
             },
         };
-        let has_events = self.held_scopes().contains(&stream);
-        if !has_events && stored_peers(self.writing).is_sent_to_nobody(&stream) {
+        if !self.allowed.matches(&stream) {
+            let message = format!("you may not append to \"{stream}\", which is the scope of this row");
+            return invalid(message, "Check the value, or have that stream added to your grant.".to_owned());
+        }
+        if !self.held.contains(&stream.as_str()) && !self.is_sent(&stream) {
             let message = format!("no peer takes \"{stream}\" from this site");
             return invalid(message, "Check the value, or have that scope granted.".to_owned());
         }
@@ -89,9 +115,9 @@ impl Router<'_, '_, '_> {
     }
 
     /// Returns the scope that an event's data names: by the scope column, or by the parent to which it refers.
-    fn named(&self, data: &Value) -> Result<Option<String>> {
-        let ScopedTable { stream: table, group, column, .. } = self.table;
-        if let Some(stream) = self.parent_key(data).map(|key| self.home(&key, true)).transpose()?.flatten() {
+    fn named(&self, table: &ScopedTable, data: &Value) -> Result<Option<String>> {
+        let (parent, ScopedTable { stream: table, group, column, .. }) = (self.parent_key(table, data), table);
+        if let Some(stream) = parent.map(|key| self.home(group, &key, true)).transpose()?.flatten() {
             return Ok(Some(stream));
         }
         let Some(value) = data.get(column) else { return Ok(None) };
@@ -109,8 +135,8 @@ impl Router<'_, '_, '_> {
     }
 
     /// Returns the key of a child's parent in its scope, if the child refers to that key.
-    fn parent_key(&self, data: &Value) -> Option<String> {
-        let (parent, by) = self.table.parent.as_ref()?;
+    fn parent_key(&self, table: &ScopedTable, data: &Value) -> Option<String> {
+        let (parent, by) = table.parent.as_ref()?;
         let referring = |property: &String| data.get(&by.iter().find(|(_, to)| to == property)?.0);
         let key = self.writing.state.definitions.streams.get(parent)?.table_key.iter().map(referring);
         match key.collect::<Option<Vec<_>>>()?.as_slice() {
@@ -119,27 +145,23 @@ impl Router<'_, '_, '_> {
         }
     }
 
-    fn held_scopes(&self) -> Vec<String> {
-        let (state, prefix) = (&self.writing.state, format!("{}/", self.table.group));
-        let held = std::collections::BTreeSet::from_iter(state.clock.origins().map(|(_, stream)| stream));
-        let scopes =
-            state.definitions.streams.range(prefix.clone()..).take_while(|(name, _)| name.starts_with(&prefix));
-        scopes.filter(|(_, stream)| held.contains(&stream.id)).map(|(name, _)| name.clone()).collect()
+    fn held_of(&self, group: &str) -> impl Iterator<Item = &'a str> {
+        self.held.iter().copied().filter(move |name| name.split_once('/').is_some_and(|(other, _)| other == group))
     }
 
     /// Returns the scope in which the row with this key lives. Unless it `must_live`, a deleted row counts too.
-    fn home(&self, key: &str, must_live: bool) -> Result<Option<String>> {
-        if let Some(new) = self.earlier.iter().rfind(|new| new.key.as_deref() == Some(key)) {
-            return Ok((!must_live || new.kind != DELETED).then(|| new.stream.clone()));
+    fn home(&self, group: &str, key: &str, must_live: bool) -> Result<Option<String>> {
+        if let Some((stream, lives)) = self.earlier.get(key) {
+            return Ok((!must_live || *lives).then(|| stream.clone()));
         }
         let mut found = Vec::new();
-        for stream in self.held_scopes() {
-            let mut events = self.writing.events_of_key(StreamId::of_name(&stream), key, usize::MAX)?;
+        for stream in self.held_of(group) {
+            let mut events = self.writing.events_of_key(StreamId::of_name(stream), key, usize::MAX)?;
             events.retain(|event| [INSERTED, DELETED, CARRIED].contains(&event.kind.as_str()));
             let last = events.into_iter().max_by(Event::cmp_total);
             found.extend(last.map(|last| (last.kind != DELETED, last.hlc, stream)));
         }
-        Ok(found.into_iter().max().filter(|(lives, ..)| *lives || !must_live).map(|(.., stream)| stream))
+        Ok(found.into_iter().max().filter(|(lives, ..)| *lives || !must_live).map(|(.., stream)| stream.to_owned()))
     }
 }
 

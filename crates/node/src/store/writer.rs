@@ -384,6 +384,8 @@ impl Thread {
 
     fn commit(&mut self, group: &mut [Box<dyn Job>], lasts: bool) -> Result<bool> {
         self.recover()?;
+        // A lazy commit takes its room only later, when its appends can no longer fail.
+        let lasts = lasts || !self.has_lazy_appends && self.reserve.is_disk_short();
         let mut transaction = self.shared.begin_write()?;
         transaction.set_two_phase_commit(true);
         if !lasts {
@@ -403,7 +405,7 @@ impl Thread {
         if commits {
             if has_appended {
                 self.reserve.keep();
-            } else if !self.has_lazy_appends {
+            } else {
                 self.reserve.release_if_needed();
             }
             self.anchor.keep(&transaction)?;

@@ -82,6 +82,7 @@ impl World {
             peer: name_of(hello.site),
             site: Some(hello.site),
             role: None,
+            is_partial: false,
             accepts_any: own_end.accept == Accept::Any,
             takes_only_own: hello.accept == Accept::Own && !has(Mutation::TrustIgnored),
             outward: vec![

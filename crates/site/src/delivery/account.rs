@@ -140,8 +140,8 @@ impl<L: RetainedLog> Site<'_, L> {
         let is_known = upstream.links.iter().all(|link| link.holds.is_some() || link.site.is_none());
         let own = if is_sent || !is_known { 0 } else { count(&held.restrict(|site, _| is_own(&site)))? };
         let others = BTreeSet::from_iter(held.origins().map(|(site, _)| site).filter(|site| !is_own(site)));
-        let mut relayed = BTreeMap::new();
-        for &author in others.iter().filter(|author| is_blocked && is_known && **author != hub) {
+        let (mut relayed, knows_others) = (BTreeMap::new(), is_known && upstream.links.iter().all(|it| !it.is_partial));
+        for &author in others.iter().filter(|author| is_blocked && knows_others && **author != hub) {
             let lanes = held.of_site(author);
             if shared.kind == Kind::Scope && !is_sent || self.answers_for(author, &lanes, &safe)? {
                 relayed.extend(Some((author, count(&lanes)?)).filter(|(_, changes)| *changes > 0));

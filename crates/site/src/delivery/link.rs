@@ -30,6 +30,8 @@ pub struct PeerLink {
     pub inward: Vec<Filter>,
     /// The events that the peer has confirmed; None if that is not known.
     pub holds: Option<Clock>,
+    /// True if `holds` has only this site's own events, and nothing is known of the others.
+    pub is_partial: bool,
 }
 
 impl PeerLink {
@@ -51,7 +53,7 @@ impl PeerLink {
     /// Returns the number of events that the link takes and that the peer has not confirmed.
     pub fn to_send<'a>(&self, held: &Clock, own: SiteId, name_of: impl Fn(StreamId) -> Option<&'a str>) -> Option<u64> {
         let holds = self.holds.as_ref()?;
-        let is_taken = |site, name| if site == own { self.sends(name) } else { self.relays(name) };
+        let is_taken = |site, name| if site == own { self.sends(name) } else { !self.is_partial && self.relays(name) };
         let lacking = held.difference(holds).restrict(|site, id| name_of(id).is_some_and(|name| is_taken(site, name)));
         Some(events_beyond(&lacking, holds))
     }

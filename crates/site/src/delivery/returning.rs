@@ -6,6 +6,7 @@ use gundb_core::forget::Log;
 use gundb_core::{Clock, Dot};
 use gundb_trust::lost::given_up;
 
+use super::PeerLink;
 use crate::Backend;
 
 /// Pause while a stream lacks such events. A peer's word that it has them is no news that would wake the upkeep.
@@ -32,7 +33,9 @@ pub fn end_run_if_needed<B: Backend>(site: &mut B) -> Result<Option<u64>, B::Err
         {
             return site.end_run().map(|()| None);
         }
-        pause_ms = Some(AWAITED_MS);
+        let may_bring =
+            |link: &PeerLink| link.accepts_any && link.inward.first().is_none_or(|own| own.matches(&stream));
+        pause_ms = pause_ms.or(links.iter().any(may_bring).then_some(AWAITED_MS));
     }
     Ok(pause_ms)
 }

@@ -53,7 +53,7 @@ async fn device_writes_a_table_by_its_name_and_is_told_of_stranded_changes() {
     assert_eq!(write("sale", "Updated", "n", r#"{"gundb.add": {"total": 2}}"#).0, 0);
     assert_eq!(write("sale", "Inserted", "t", r#"{"shop": "north", "total": 0}"#).0, 0);
     assert_eq!(write("line", "Inserted", "t", r#"{"sale": "t"}"#).0, 0);
-    has(write("sale", "Updated", "secret", "{}").1, "has no row secret in the scopes that this site holds");
+    has(write("sale", "Updated", "secret", "{}").1, "has no row secret in the scopes that you may write");
     has(write("sale", "Updated", "n", r#"{"shop": "south"}"#).1, "A device cannot move a row");
     has(write("sale", "Inserted", "s", r#"{"shop": "south"}"#).1, "no peer takes \"scope/south\"");
     assert_eq!(json(&till, &["status"])["unsent"], 3);

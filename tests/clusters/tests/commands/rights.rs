@@ -1,12 +1,18 @@
 //! The scopes that codes and grants give, and the bounds of scopes.
 
 use super::Store;
+use super::browser::Browser;
 use super::console::log_in_at;
 use super::delivery::{device, tells};
 use super::scopes::{Firm, SALES, SCOPES, cut, heal};
 use super::world::has;
+use crate::retention::site;
 use crate::scripted::until;
-use crate::trust::{dump, restore, until_says};
+use crate::trust::{dump, link, restore, until_says};
+use gundb_clusters::Session;
+use gundb_clusters::daemon::Daemon;
+use gundb_clusters::sites::url;
+use std::net::TcpListener;
 use tempfile::TempDir;
 
 /// Returns the scopes of which a device has events, after a sync.
@@ -27,6 +33,18 @@ fn invite(firm: &Firm, arguments: &[&str]) -> (String, String) {
     let address = firm.at("hub").at.replace("postgres@", "");
     let output = firm.at("hub").run(&[&["invite", "--address", &address], arguments].concat(), "");
     (String::from_utf8(output.stdout).unwrap(), String::from_utf8(output.stderr).unwrap())
+}
+
+/// Cuts a site off, and restores the hub from a dump and a recovery code.
+async fn restore_hub(firm: &Firm, other: &Session, code: &str, backup: &str) -> Session {
+    cut(other).await;
+    other.run("DROP DATABASE hub (FORCE)").await;
+    other.run("CREATE DATABASE hub TEMPLATE template0").await;
+    restore(&firm.server, "hub", backup);
+    let hub = firm.server.connect("hub").await;
+    hub.run(&format!("SELECT gundb.join('{code}')")).await;
+    hub.run("SELECT gundb.take_over()").await;
+    hub
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -55,6 +73,11 @@ async fn newest_word_about_a_sites_scopes_counts() {
     assert_eq!(browser.run("/action?do=scope&name=till&scope=north&way=give", &cookie).status, 200);
     assert_eq!(scopes(&second), "north + south + east");
 
+    // Neither a second code nor the loss of the last pattern widens a site.
+    invite(&firm, &["late", "--push", "*/north", "--pull", "*/north"]);
+    hub.run("SELECT gundb.grant_scope('late', 'north', withdraw => true), gundb.grant_scope('late', 'east')").await;
+    assert_eq!(scopes(&device(&directory, "late", &invite(&firm, &["late"]).0)), "east");
+
     assert_eq!(hub.refusal("SELECT gundb.grant_scope('nobody', 'north')").await, "42704");
     for value in ["*", "a/b", ""] {
         assert_eq!(hub.refusal(&format!("SELECT gundb.grant_scope('till', '{value}')")).await, "22023");
@@ -71,13 +94,7 @@ async fn hub_that_is_restored_from_before_a_withdrawal_learns_of_it() {
     firm.hub.run("SELECT gundb.grant_scope('district', 'south', withdraw => true)").await;
     until_says(&district, "SELECT message FROM gundb.problem", "No peer sends scope/south").await;
     until(&district, "SELECT gundb.sync_now('hub')").await;
-    cut(&district).await;
-    district.run("DROP DATABASE hub (FORCE)").await;
-    district.run("CREATE DATABASE hub TEMPLATE template0").await;
-    restore(&firm.server, "hub", &backup);
-    let hub = &firm.server.connect("hub").await;
-    hub.run(&format!("SELECT gundb.join('{code}')")).await;
-    hub.run("SELECT gundb.take_over()").await;
+    let hub = restore_hub(&firm, &district, &code, &backup).await;
     hub.run("UPDATE sale SET total = 5").await;
     heal(&district).await;
     until_says(&district, SALES, "n:north:5").await;
@@ -150,4 +167,50 @@ async fn scopes_are_counted_before_any_is_made() {
 
     hub.run(r#"CREATE TABLE "in/out" (id int PRIMARY KEY)"#).await;
     has(psql(&firm, r#"SELECT * FROM gundb.track_schema(options => '{"in/out": {"scope": false}}')"#), "has a slash");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn site_gets_no_scope_by_the_name_that_it_gives_itself() {
+    let firm = Firm::new(SCOPES).await;
+    let stranger = site(&firm.server, "stranger").await;
+    stranger.run("SELECT gundb.set_site_name('south')").await;
+    firm.hub.run("CREATE ROLE stranger LOGIN; SELECT gundb.grant_peer('stranger', '{product}', '{product}')").await;
+    stranger.run(&format!("SELECT gundb.add_peer('hub', '{}')", url(firm.server.home(), "stranger", "hub"))).await;
+    until(&stranger, "SELECT gundb.sync_now('hub')").await;
+    invite(&firm, &["south", "--scope", "east"]);
+    firm.hub.run("SELECT gundb.grant_scope('south', 'south')").await;
+    assert_eq!(firm.hub.value("SELECT pull FROM gundb.peer_grant WHERE role::text = 'stranger'").await, "{product}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn restored_hub_sends_no_withdrawn_scope_to_a_peer_that_it_trusts() {
+    let firm = Firm::new(SCOPES).await;
+    let depot = site(&firm.server, "depot").await;
+    link(&depot, &firm.hub, &firm.server).await;
+    let (code, backup) = (firm.hub.value("SELECT gundb.recovery_code()").await, dump(&firm.server, "hub"));
+    firm.hub.run("SELECT gundb.grant_scope('depot', 'south', withdraw => true)").await;
+    until(&depot, "SELECT count(*) > 0 FROM gundb.event WHERE type = 'RightsChanged' AND data::text ~ '!'").await;
+    let hub = restore_hub(&firm, &depot, &code, &backup).await;
+    hub.run("UPDATE sale SET total = 5").await;
+    heal(&depot).await;
+    let updates = "SELECT concat(string_agg(key, ' ')) FROM gundb.event WHERE type = 'Updated'";
+    until_says(&depot, updates, "sale/n").await;
+    assert_eq!(depot.value(updates).await, "sale/n");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn application_writes_a_table_only_within_the_scopes_of_its_token() {
+    let (firm, directory) = (Firm::new(SCOPES).await, TempDir::new().unwrap());
+    let node = device(&directory, "district", &firm.invite("district", "north,south"));
+    let token = node.says(&["grant", "add", "till", "--application", "--push", "sale,scope/north"]);
+    // No other test uses this host, so the port stays free.
+    let address = TcpListener::bind("127.0.91.1:0").unwrap().local_addr().unwrap().to_string();
+    let _daemon = Daemon::start(&node.at, &["--http", &address]);
+    let (client, bearer) = (Browser { address }, format!("Bearer {}", token.trim()));
+    let append =
+        |event: &str| client.send("POST", "/v1/streams/sale/events", &[("Authorization", &bearer)], event).body;
+    has(append(r#"{"type": "Inserted", "key": "s", "data": {"shop": "south"}}"#), "you may not append to");
+    has(append(r#"{"type": "Updated", "key": "secret", "data": {"code": "x"}}"#), "has no row secret in the scopes");
+    has(append(r#"{"type": "Inserted", "key": "t", "data": {"total": 2}}"#), "appended");
+    until_says(&firm.hub, SALES, "[n:north:1 secret:south:1 t:north:2]").await;
 }

@@ -12,7 +12,7 @@ pub struct Caller {
     /// Streams that the caller may read.
     pub(super) read: Filter,
     /// Streams that the caller may append to.
-    append: Filter,
+    pub(super) append: Filter,
     may_define: bool,
     /// Origins of the pages that may use the grant.
     origins: Vec<String>,

@@ -97,7 +97,7 @@ impl Application for Counter {
         if events.is_empty() {
             return Ok(wire::AppendBatchResponse::default());
         }
-        let appended = self.edge.append(events, depends_on).map_err(refusal)?;
+        let appended = self.edge.append_within(Some(caller.append.clone()), events, depends_on).map_err(refusal)?;
         // A retry gets the warnings too, since the first answer was probably lost.
         let mut ids = HashSet::new();
         let distinct = appended.iter().filter(|one| ids.insert(one.id));
