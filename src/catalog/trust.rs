@@ -64,9 +64,9 @@ pub fn invitation_for(name: &str) -> Result<Option<Invitation>> {
     find_invitation("name", name)
 }
 
-/// Returns the names of the valid codes for a line that have no role of their own.
-pub fn invited_without_role() -> Result<Vec<String>> {
-    let statement = "SELECT name FROM gundb.invitation i WHERE role IS NULL AND expires > pg_catalog.now()
+/// Returns the names of the valid codes for a line. That of a courier has a peer.
+pub fn invited_by_line() -> Result<Vec<String>> {
+    let statement = "SELECT name FROM gundb.invitation i WHERE expires > pg_catalog.now()
                         AND NOT EXISTS (SELECT FROM gundb.peer p WHERE p.name = i.name) ORDER BY 1";
     ask(|spi| Ok(spi.run(statement, &[], Mode::Read, 0)?.iter().filter_map(|row| row.text(1)).collect()))
 }

@@ -11,6 +11,7 @@ use crate::replication::rights;
 use crate::replication::url;
 use crate::sql_function;
 use crate::state::transaction;
+use crate::trust::scopes::warn_if_widened;
 use gundb_core::limits::is_name;
 use gundb_core::report::EXPECTED_MS;
 use gundb_core::sync::filter::Filter;
@@ -253,6 +254,9 @@ sql_function! {
         catalog::set_peer_secret(name, None)?;
         begin_peering()?;
         rights::record_peer(None, &peer)?;
+        if let Some(terms) = terms_of(name)? {
+            warn_if_widened(name, &terms.pull, &peer.push)?;
+        }
         Ok(call.void())
     }
 }
@@ -402,6 +406,14 @@ fn invited_terms(role: &str) -> Result<Option<gundb_trust::Terms>> {
     if !catalog::keeps_keys()? || catalog::invitation_for(name)?.is_some_and(|code| code.role.is_none()) {
         return Ok(None);
     }
+    terms_of(name)
+}
+
+/// Returns the present terms of an invited site.
+fn terms_of(name: &str) -> Result<Option<gundb_trust::Terms>> {
+    if !catalog::keeps_keys()? {
+        return Ok(None);
+    }
     keyring::read(|keys| gundb_trust::rights::change_invited(keys, name, |_| ())).map(|(terms, _)| terms)
 }
 
@@ -469,6 +481,9 @@ sql_function! {
             return Err(if catalog::has_invited()? { error.hint(INVITED) } else { error }.into());
         }
         rights::record_grant(name, former.as_ref(), None)?;
+        if let Some((terms, former)) = invited_terms(name)?.zip(former) {
+            warn_if_widened(&terms.name, &former.pull, &terms.pull)?;
+        }
         if catalog::has_invited()? {
             boundary::notice_with_hint("invited sites can still connect as this role, on the terms of their invitations", INVITED)?;
         }

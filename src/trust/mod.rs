@@ -13,5 +13,5 @@ mod invitation;
 mod lost;
 mod parcels;
 mod revocation;
-mod scopes;
+pub mod scopes;
 pub mod status;

@@ -11,7 +11,7 @@ use gundb_core::StreamId;
 use gundb_core::sync::filter::Filter;
 use gundb_core::tracked::scope::ScopeChange;
 use gundb_site::scopes::{Groups, Remark};
-use gundb_trust::rights::{Rights, change_invited, sites_named};
+use gundb_trust::rights::{Rights, change_invited, open_terms, sites_named};
 use gundb_trust::{Inviters, Keyring, Terms};
 use std::collections::BTreeSet;
 
@@ -102,8 +102,9 @@ fn change_roles(name: &str, change: ScopeChange) -> Result<bool> {
 
 /// Warns of the sites that may yet join as a role with a grant. A code does not say which role its address names.
 fn warn_of_open_codes(role: &str, is_concerned: impl Fn(&str) -> bool) -> Result<()> {
-    for name in catalog::invited_without_role()?.into_iter().filter(|name| is_concerned(name)) {
-        if keyring::read(|keys| sites_named(keys, &name))?.is_empty() {
+    for name in catalog::invited_by_line()?.into_iter().filter(|name| is_concerned(name)) {
+        let has_role = catalog::invitation_for(&name)?.is_some_and(|code| code.role.is_some());
+        if !has_role && keyring::read(|keys| open_terms(keys, &name))?.is_some() {
             let message = format!("if \"{name}\" joins as role \"{role}\", it gets the scopes of that role's grant");
             boundary::warning_with_hint(message, "If so, invite it again with an address that names no role.")?;
         }
@@ -130,6 +131,18 @@ pub fn refuse_wider_role(terms: &Terms, role: &str) -> Result<()> {
     Err(Error::new(state::WRONG_STATE, format!("\"{}\" would get {scope} by the grant of role \"{role}\"", terms.name))
         .hint("Leave the role out of the address, so that the site gets a role of its own.")
         .into())
+}
+
+/// Warns if a link lets an invited site get all scopes, although its other rights give it only some.
+pub fn warn_if_widened(name: &str, before: &[String], now: &[String]) -> Result<()> {
+    let [before, now] = [before, now].map(|patterns| Filter::parse(patterns).unwrap_or_default());
+    let tables = catalog::scoped_tables(None)?;
+    let Some((_, group)) = tables.iter().find(|(_, group)| now.matches_group(group) && !before.matches_group(group))
+    else {
+        return Ok(());
+    };
+    let message = format!("{name} now gets ALL scopes ({group}/*), that is the rows of every site");
+    boundary::warning_with_hint(message, "To give it only its own, set push and pull to {*, !*/*, */VALUE}.")
 }
 
 /// Says which scopes an invitation gives, and warns if the invited site's events would not get beyond this one.

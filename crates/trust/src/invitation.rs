@@ -21,7 +21,7 @@ use crate::credentials::Request;
 use crate::keyring::json;
 use crate::own::{Secrets, secrets, shown};
 use crate::register::{ADMITTED, Admission, CODE_WITHDRAWN, Known, Register, WithdrawnCode, site_of_peer};
-use crate::rights::{Holder, unused_code};
+use crate::rights::unused_code;
 use crate::signatures::policy;
 use crate::{Change, Code, Decided, Denial, Invite, Key, Keyring, Secret, own_keys};
 
@@ -65,15 +65,13 @@ impl Terms {
 /// key.
 pub fn usual_terms<K: Keyring>(keyring: &K, name: &str, has_address: bool) -> Result<(Terms, bool), K::Error> {
     let register = Register::read(keyring)?;
+    // A code that nobody has used is newer than any admission.
+    if let Some(code) = unused_code(keyring, &register, name)? {
+        return Ok((code.terms, false));
+    }
     let admitted = register.admitted_as(name).and_then(|site| register.terms_of(site));
     if let Some(terms) = admitted.filter(|terms| terms.has_way()) {
         return Ok((terms.clone(), false));
-    }
-    let is_changed = |code: &Invitation| {
-        register.rights.iter().any(|(_, change)| change.of == Holder::Invitation(code.key.fingerprint()))
-    };
-    if let Some(code) = unused_code(keyring, &register, name)?.filter(is_changed) {
-        return Ok((code.terms, false));
     }
     let is_peer = |known: &Known| known.name.as_deref() == Some(name) && !register.is_revoked(known.site);
     let is_only_key = !has_address && register.known.values().any(is_peer);

@@ -119,6 +119,11 @@ pub(crate) fn unused_code<K: Keyring>(
     Ok(keyring.invitation_for(name)?.filter(|code| code.terms.has_way() && !is_used(code)))
 }
 
+/// Returns the terms of the last code for a name, unless a site has joined with it.
+pub fn open_terms<K: Keyring>(keyring: &K, name: &str) -> Result<Option<Terms>, K::Error> {
+    Ok(unused_code(keyring, &Register::read(keyring)?, name)?.map(|code| code.terms))
+}
+
 /// Returns the sites that have a name here. A name that a site has given itself counts only if no code has it.
 pub fn sites_named<K: Keyring>(keyring: &K, name: &str) -> Result<BTreeSet<SiteId>, K::Error> {
     let register = Register::read(keyring)?;

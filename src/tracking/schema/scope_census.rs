@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 /// Counts the rows of the tables that get scopes, and warns of what it finds. Refuses the tables for whose scopes the
 /// locks would run out, and in a dry run those with invalid ones. Returns the number of locks that the scopes take.
 pub fn take(choices: &mut Choices, tables: &[SchemaTable], is_dry_run: bool) -> Result<i64> {
-    let (links, all) = (links::all()?, Vec::from_iter(tables));
+    let (links, all) = (links::expected()?, Vec::from_iter(tables));
     let (mut rows, mut roots) = (BTreeMap::<String, u64>::new(), Vec::new());
     for table in tables {
         let Some((group, is_root)) = group_of(choices, &table.name) else { continue };

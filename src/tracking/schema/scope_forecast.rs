@@ -19,7 +19,7 @@ fn warn(opening: &str, names: &[String], hint: &str) -> Result<()> {
 /// Names the peers that get all scopes of a group, or none, or that cannot keep to them.
 pub fn warn_of_links(choices: &Choices, gaining: &[&Tracked]) -> Result<()> {
     let group = |choice: &Choice| if let Choice::Column { group, .. } = choice { Some(group.clone()) } else { None };
-    let (groups, links) = (Vec::from_iter(choices.0.values().flatten().filter_map(group)), links::all()?);
+    let (groups, links) = (Vec::from_iter(choices.0.values().flatten().filter_map(group)), links::expected()?);
     let peers = |test: &dyn Fn(&LinkFilters) -> bool| {
         Vec::from_iter(links.iter().filter(|link| test(link)).map(|link| link.peer.clone()))
     };

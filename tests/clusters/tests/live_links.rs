@@ -77,9 +77,15 @@ async fn peer_that_lacks_its_own_dropped_events_is_not_in_sync() {
     assert_synced(&shop, "hub", &shop, 5).await;
     hub.run("SELECT gundb.drop_stream('moves')").await;
     assert_synced(&shop, "hub", &shop, 5).await;
+    // The events come back only in a new run, which waits for all writers.
+    let writer = server.connect("hub").await;
+    writer.run("SELECT gundb.create_stream('other')").await;
+    writer.run("BEGIN; LOCK other IN ROW EXCLUSIVE MODE").await;
     hub.run("SELECT gundb.create_stream('moves')").await;
     until(&shop, "SELECT to_send = 5 FROM gundb.peer_status").await;
     assert_eq!(shop.value("SELECT gundb.sync_now('hub', '60 s')").await, "f");
+    writer.run("COMMIT").await;
+    until(&hub, "SELECT count(*) = 5 FROM moves").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -65,8 +65,7 @@ pub struct Invite {
 impl Invite {
     pub fn run(mut self, context: &mut Context) -> Result<()> {
         if !self.scope.is_empty() {
-            let streams = || Ok(context.read()?.streams()?.into_iter().map(|stream| stream.name).collect());
-            let values = self.scope.iter().map(|list| scopes::split(list, streams)).collect::<Result<Vec<_>>>()?;
+            let values = self.scope.iter().map(|list| listed_scopes(context, list)).collect::<Result<Vec<_>>>()?;
             self.pull = Some(scope::patterns(values.iter().flatten().map(String::as_str)));
             self.push = self.pull.clone();
         }
@@ -154,4 +153,9 @@ fn picture(text: &str) -> Vec<String> {
     let cell =
         |x, y| [[' ', '▄'], ['▀', '█']][usize::from(code.get_module(x, y))][usize::from(code.get_module(x, y + 1))];
     all().step_by(2).map(|y| format!("\x1b[30;107m{}\x1b[0m", all().map(|x| cell(x, y)).collect::<String>())).collect()
+}
+
+/// Returns the scopes that an argument names.
+pub(super) fn listed_scopes(context: &Context, list: &str) -> Result<Vec<String>> {
+    scopes::split(list, || Ok(context.read()?.streams()?.into_iter().map(|stream| stream.name).collect()))
 }

@@ -8,6 +8,7 @@ use serde_json::json;
 
 use crate::command::Context;
 use crate::command::expect::{expect, parse_interval};
+use crate::command::invite::listed_scopes;
 use crate::command::peers::file;
 use crate::error::{Error, Kind, Result};
 use crate::peers::peer::{Existing, NewPeer};
@@ -72,7 +73,7 @@ pub enum Peer {
     Scope {
         /// Name of an invited site, or of a peer
         name: String,
-        /// A value of the scope column
+        /// A value of the scope column, or several with commas. Write \, for a comma in a value
         value: String,
         /// Take the scope away. The site keeps the rows that it has
         #[arg(long)]
@@ -135,8 +136,10 @@ impl Peer {
                 (name, "has its interval")
             }
             Peer::Scope { name, value, withdraw } => {
-                let site = context.writable()?;
-                site.grant_scope(&name, &value, withdraw)?.iter().for_each(|warning| context.warn(warning));
+                let (values, site) = (listed_scopes(context, &value)?, context.writable()?);
+                for value in values {
+                    site.grant_scope(&name, &value, withdraw)?.iter().for_each(|warning| context.warn(warning));
+                }
                 site.close()?;
                 (name, scope_done(withdraw))
             }
@@ -189,7 +192,9 @@ impl Peer {
             }
             Peer::Scope { name, value, withdraw } => {
                 let connection = Connection::dial(context.url().unwrap_or_default(), None)?;
-                connection.grant_scope(&name, &value, withdraw)?.iter().for_each(|warning| context.warn(warning));
+                for value in listed_scopes(context, &value)? {
+                    connection.grant_scope(&name, &value, withdraw)?.iter().for_each(|warning| context.warn(warning));
+                }
                 (name, scope_done(withdraw))
             }
             Peer::Pause { name } => {

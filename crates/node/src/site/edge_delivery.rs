@@ -6,6 +6,7 @@ use gundb_core::health::Problem;
 use gundb_core::retention::RetainedLog;
 use gundb_core::{Dot, StreamId};
 use gundb_site::delivery::{self, Account, Unsent};
+use gundb_trust::Inviters;
 
 use crate::error::Result;
 use crate::site::ListedPeer;
@@ -43,7 +44,15 @@ impl Edge {
         }
         let definitions = self.shown().definitions;
         let streams = BTreeSet::from_iter(appended.iter().filter_map(|one| definitions.name(one.dot.stream)));
-        let stranded = streams.into_iter().filter(|stream| peers.is_sent_to_nobody(stream));
+        let is_scope = |stream: &str| {
+            stream
+                .split_once('/')
+                .is_some_and(|(group, _)| definitions.scoped_tables.iter().any(|it| it.group == group))
+        };
+        // The devices behind a gateway take a scope, but bring it no nearer to the hub.
+        let upstream = peers.toward(None, &Inviters::default()).links;
+        let is_dead_end = |stream: &str| is_scope(stream) && !upstream.iter().any(|link| link.sends(stream));
+        let stranded = streams.into_iter().filter(|stream| peers.is_sent_to_nobody(stream) || is_dead_end(stream));
         Ok(stranded.map(|stream| format!("{NO_PEER_TAKES} \"{stream}\", so its events stay at this site")).collect())
     }
 

@@ -5,13 +5,15 @@
 use std::cell::OnceCell;
 use std::collections::{BTreeSet, HashMap};
 
+use gundb_core::fold::is_reverted;
 use gundb_core::forget::Log;
 use gundb_core::sync::filter::Filter;
 use gundb_core::tracked::scope::{self, ScopeType};
-use gundb_core::tracked::{CARRIED, DELETED, INSERTED};
+use gundb_core::tracked::{CARRIED, DELETED, INSERTED, UPDATED};
 use gundb_core::{Event, StreamId, StreamName};
 use gundb_site::delivery::Peers;
 use serde_json::Value;
+use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
 use crate::store::append::New;
@@ -56,10 +58,17 @@ impl<'a, 'b, 'c> Router<'a, 'b, 'c> {
         let tables = &self.writing.state.definitions.scoped_tables;
         let Some(table) = tables.iter().find(|table| table.stream == new.stream) else { return Ok(None) };
         // Programs from before the scopes count versions in the old stream, and repeat appends that are stored there.
-        let old_stream = StreamId::of_name(&table.stream);
-        let is_repeated = |id| self.writing.tables.events_of_id(old_stream, id).map(|it| !it.is_empty());
+        let is_repeated = |id| self.holds(&table.stream, id);
         if table.has_gained && new.expected_version.is_some() || new.id.as_ref().map_or(Ok(false), is_repeated)? {
             return Ok(None);
+        }
+        if let Some((id, key)) = new.id.as_ref().zip(new.key.as_ref()) {
+            // A repeated append goes where the first one went, although its row may be gone.
+            for stream in self.held_of(&table.group) {
+                if self.holds(stream, id)? {
+                    return Ok(Some((stream.to_owned(), format!("{}/{key}", table.stream))));
+                }
+            }
         }
         match self.scope_of(table, new, data) {
             Ok(stream) => Ok(new.key.as_ref().map(|key| (stream, format!("{}/{key}", table.stream)))),
@@ -67,6 +76,10 @@ impl<'a, 'b, 'c> Router<'a, 'b, 'c> {
             Err(error) if error.kind == Kind::Invalid && table.has_gained && self.is_sent(&table.stream) => Ok(None),
             Err(error) => Err(error),
         }
+    }
+
+    fn holds(&self, stream: &str, id: &Uuid) -> Result<bool> {
+        Ok(!self.writing.tables.events_of_id(StreamId::of_name(stream), id)?.is_empty())
     }
 
     fn is_sent(&self, stream: &str) -> bool {
@@ -79,20 +92,22 @@ impl<'a, 'b, 'c> Router<'a, 'b, 'c> {
         let Some(key) = &new.key else {
             return invalid(format!("an event of table \"{name}\" needs a key"), "Give the row's key.".to_owned());
         };
-        let present = self.home(group, &format!("{name}/{key}"), new.kind == INSERTED)?;
+        let is_change = [INSERTED, UPDATED, DELETED].contains(&new.kind.as_str());
+        let present = self.home(group, &format!("{name}/{key}"), is_change)?;
         let stream = match (present, self.named(table, data)?) {
             (Some(present), Some(named)) if present != named => {
                 let message = format!("row {key} of table \"{name}\" is in \"{present}\", not in \"{named}\"");
                 return invalid(message, "A device cannot move a row. Change its scope at a database.".to_owned());
             }
-            (Some(stream), _) | (None, Some(stream)) => stream,
-            (None, None) if new.kind != INSERTED => {
+            (Some(stream), _) => stream,
+            (None, Some(stream)) if new.kind == INSERTED || !is_change => stream,
+            (None, _) if new.kind != INSERTED => {
                 let message =
                     format!("table \"{name}\" has no row {key} in the scopes that you may write at this site");
                 let hint = format!("Exchange events first, or append to \"{group}/VALUE\" with the key {name}/{key}.");
                 return invalid(message, hint);
             }
-            (None, None) => match Vec::from_iter(self.held_of(group)).as_slice() {
+            (None, _) => match Vec::from_iter(self.held_of(group)).as_slice() {
                 [only] if self.parent_key(table, data).is_none() => (*only).to_owned(),
                 _ => {
                     let hint = match &table.parent {
@@ -158,7 +173,11 @@ impl<'a, 'b, 'c> Router<'a, 'b, 'c> {
         for stream in self.held_of(group) {
             let mut events = self.writing.events_of_key(StreamId::of_name(stream), key, usize::MAX)?;
             events.retain(|event| [INSERTED, DELETED, CARRIED].contains(&event.kind.as_str()));
-            let last = events.into_iter().max_by(Event::cmp_total);
+            events.sort_by(Event::cmp_total);
+            while events.last().map_or(Ok(false), |last| is_reverted(&last.id, |id| self.holds(stream, id)))? {
+                events.pop();
+            }
+            let last = events.pop();
             found.extend(last.map(|last| (last.kind != DELETED, last.hlc, stream)));
         }
         Ok(found.into_iter().max().filter(|(lives, ..)| *lives || !must_live).map(|(.., stream)| stream.to_owned()))

@@ -144,6 +144,12 @@ impl Plan {
                 let scopes = given(&scopes).map(|list| crate::peers::scopes::split(&list, streams)).transpose()?;
                 let of_scopes =
                     scopes.map(|values| gundb_core::tracked::scope::patterns(values.iter().map(|it| it.trim_start())));
+                if of_scopes.is_some() && patterns(&push).or(patterns(&pull)).is_some() {
+                    return Err(Error::new(
+                        Kind::Invalid,
+                        "give either scopes or streams, since scopes set the streams",
+                    ));
+                }
                 let (push, pull) = (patterns(&push).or(of_scopes.clone()), patterns(&pull).or(of_scopes));
                 let options = InviteOptions { name, address, push, pull, accepts_any: None, valid };
                 source.inspect(|site| admit::invite(site, overview, options, given(&replaces)))?

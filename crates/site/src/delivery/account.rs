@@ -38,8 +38,8 @@ pub(super) struct Entry {
     pub own: u64,
     /// The stranded changes that it holds for other sites, by their authors.
     pub relayed: BTreeMap<SiteId, u64>,
-    /// The first link toward the hub.
-    pub link: PeerLink,
+    /// The first link toward the hub; None if all links lead to sites behind this one.
+    pub link: Option<PeerLink>,
     /// True for a scope that no link toward the hub brings.
     pub is_stale: bool,
     /// True if another link sends the stream on.
@@ -79,8 +79,14 @@ impl Account {
         }
         let gone = revocation::gone(keys, keys.retired()?)?;
         peers.links.retain(|link| link.site.is_none_or(|site| !gone.contains(&site)));
-        let site =
-            Site { log, peers: &peers, inviters: Inviters::read(keys)?, held: log.clock()?, now_ms: keys.now_ms() };
+        let site = Site {
+            log,
+            peers: &peers,
+            gone: &gone,
+            inviters: Inviters::read(keys)?,
+            held: log.clock()?,
+            now_ms: keys.now_ms(),
+        };
         let mut account = Account::default();
         for (name, shared) in found {
             account.entries.extend(site.entry(name, shared)?);
@@ -104,6 +110,8 @@ struct Site<'a, L> {
     log: &'a L,
     peers: &'a Peers,
     inviters: Inviters,
+    /// The sites that are revoked or retired.
+    gone: &'a BTreeSet<SiteId>,
     held: Clock,
     now_ms: u64,
 }
@@ -111,14 +119,24 @@ struct Site<'a, L> {
 impl<L: RetainedLog> Site<'_, L> {
     fn upstream(&self, shared: Shared) -> Upstream<'_> {
         match shared.hub {
-            Some(_) => self.peers.toward(shared.hub, &self.inviters),
+            Some(hub) => {
+                let Upstream { links, others } = self.peers.toward(shared.hub, &self.inviters);
+                let is_behind = |link: &&PeerLink| link.site.is_some_and(|it| self.peers.is_behind(it, &self.inviters));
+                let has_hub = !self.gone.contains(&hub) && self.peers.inviter(&self.inviters).is_some();
+                match has_hub && links.iter().all(|link| is_behind(link) && link.site != shared.hub) {
+                    true => Upstream { links: Vec::new(), others: [links, others].concat() },
+                    false => Upstream { links, others },
+                }
+            }
             None => self.peers.toward_any(shared.origin, &self.inviters),
         }
     }
 
     fn entry(&self, stream: String, shared: Shared) -> Result<Option<Entry>, L::Error> {
         let (upstream, id) = (self.upstream(shared), StreamId::of_name(&stream));
-        let Some(&first) = upstream.links.first() else { return Ok(None) };
+        if self.peers.links.is_empty() {
+            return Ok(None);
+        }
         let any = |test: fn(&PeerLink, &str) -> bool| upstream.links.iter().any(|link| test(link, &stream));
         let (is_sent, is_brought, is_relay) =
             (any(PeerLink::sends), any(PeerLink::brings), !upstream.others.is_empty());
@@ -152,7 +170,7 @@ impl<L: RetainedLog> Site<'_, L> {
             is_relay,
             own,
             relayed,
-            link: first.clone(),
+            link: upstream.links.first().copied().cloned(),
             // A site may have the right to write a scope without the right to read it.
             is_stale: shared.kind == Kind::Scope && !is_brought && !(is_sent && others.is_empty()),
             is_passed_on: upstream.others.iter().any(|link| link.site.is_some() && link.sends(&stream)),

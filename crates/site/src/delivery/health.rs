@@ -6,10 +6,10 @@ use gundb_core::health::{Code, Problem, Tool};
 use gundb_core::sync::filter::Filter;
 use gundb_core::{SiteId, quantity};
 
-use super::Account;
 use super::account::Entry;
 use super::notice::Notice;
 use super::shared::Kind;
+use super::{Account, PeerLink};
 
 /// Names that a message lists.
 const LISTED_MAX: usize = 5;
@@ -96,31 +96,39 @@ impl Account {
 
 fn stranded(entry: &Entry, subject: &str, tool: Tool, name_of: &impl Fn(SiteId) -> String) -> Option<Problem> {
     let count = Some(entry.own + entry.relayed.values().sum::<u64>()).filter(|count| *count > 0)?;
-    let (noun, peer) = (noun(entry), &entry.link.peer);
+    let noun = noun(entry);
     let mut message =
         format!("{noun} {subject} has {} that no {} takes.", quantity(count, "change"), peer_noun(entry.is_relay));
     if !entry.relayed.is_empty() {
         let authors = list(&Vec::from_iter(entry.relayed.keys().map(|author| name_of(*author))));
         message += &format!(" {} came from {authors}.", if entry.own > 0 { "Some" } else { "They" });
     }
-    let remedy = if entry.kind == Kind::OldStream {
+    let revert = tool.either("gundb.revert", "\"gundb revert\"");
+    let problem = Problem::warning(Code::ChangesUnsent, message).about(subject).figure("changes", count);
+    Some(
+        problem.advise(remedy(entry)).advise(format!("Changes that no site is to keep can be taken back by {revert}.")),
+    )
+}
+
+fn remedy(entry: &Entry) -> String {
+    let Some(link @ PeerLink { peer, .. }) = &entry.link else {
+        return "All peers of this site are sites behind it. Connect it to the hub again.".to_owned();
+    };
+    if entry.kind == Kind::OldStream {
         "The table has scopes now. Append the same changes again, so that they go to their scopes.".to_owned()
-    } else if entry.link.sends(&entry.stream) {
+    } else if link.sends(&entry.stream) {
         format!("Peer {peer} takes only events that this site wrote itself. Let it accept any.")
-    } else if entry.link.outward.first().is_some_and(|push| !push.matches(&entry.stream)) {
+    } else if link.outward.first().is_some_and(|push| !push.matches(&entry.stream)) {
         format!("This site's own filter for peer {peer} leaves {} out. Add it to push.", entry.stream)
     } else if entry.kind == Kind::Scope {
         format!("Peer {peer} does not take that scope from this site. Have it granted there.")
     } else {
         format!("Peer {peer} does not take {} from this site. Have it added to push there.", entry.stream)
-    };
-    let revert = tool.either("gundb.revert", "\"gundb revert\"");
-    let problem = Problem::warning(Code::ChangesUnsent, message).about(subject).figure("changes", count);
-    Some(problem.advise(remedy).advise(format!("Changes that no site is to keep can be taken back by {revert}.")))
+    }
 }
 
 fn missing(entry: &Entry, subject: &str) -> Option<Problem> {
-    let (noun, peer) = (noun(entry), &entry.link.peer);
+    let (noun, peer) = (noun(entry), &entry.link.as_ref()?.peer);
     (entry.missing > 0).then(|| {
         let events = quantity(entry.missing, "event");
         let message = format!("{noun} {subject} lacks {events} that this site wrote, and that its peers have.");

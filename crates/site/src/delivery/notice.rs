@@ -93,7 +93,7 @@ fn blocked(account: &Account) -> Blocked {
     let troubles = account.entries.iter().filter(|entry| entry.kind != Kind::OldStream).map(|entry| {
         let trouble = Trouble {
             authors: entry.relayed.keys().map(|site| site.0).collect(),
-            is_own_only: !entry.relayed.is_empty() && entry.link.sends(&entry.stream),
+            is_own_only: !entry.relayed.is_empty() && entry.link.as_ref().is_some_and(|link| link.sends(&entry.stream)),
             is_stale: entry.is_stale && entry.is_passed_on,
         };
         (entry.stream.clone(), trouble)

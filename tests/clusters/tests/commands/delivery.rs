@@ -63,6 +63,10 @@ async fn device_writes_a_table_by_its_name_and_is_told_of_stranded_changes() {
     until_says(&firm.hub, SALES, "[n:north:3 secret:south:1 t:north:0]").await;
     until_says(&firm.hub, LINES, "t:north").await;
 
+    firm.hub.run("UPDATE sale SET shop = 'south' WHERE id = 'n'").await;
+    till.says(&["sync", "--once"]);
+    has(write("sale", "Updated", "n", r#"{"code": "moved"}"#).1, "has no row n in the scopes");
+
     assert_eq!(write("sale", "Updated", "t", r#"{"code": "first"}"#).0, 0);
     firm.hub.run("SELECT gundb.grant_scope('till', 'north', withdraw => true)").await;
     let (code, said) = tells(&till, &["sync", "--once"]);
@@ -110,6 +114,10 @@ async fn hub_and_shop_warn_of_a_tablet_whose_changes_end_at_the_shop() {
         until_says(site, TABLES, WELL).await;
     }
     assert_eq!(north.value(SALES).await, "[n:north:1 t:north:4]");
+
+    north.run("SELECT gundb.drop_peer('hub'); UPDATE sale SET total = 0").await;
+    tablet.says(&["sync", "--once"]);
+    until_says(&north, "SELECT what_to_do FROM gundb.check_health('tables')", "Connect it to the hub again").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -108,11 +108,16 @@ async fn invitation_says_what_it_gives() {
     firm.hub.run("INSERT INTO sale VALUES ('p', 'Perth, WA')").await;
     has(invite(&firm, &["all"]).1, "all gets ALL scopes (scope/*)");
     has(psql(&firm, "SELECT gundb.invite('in_sql')"), "WARNING:  in_sql gets ALL scopes");
+    has(
+        psql(&firm, "SELECT gundb.grant_peer('gundb_all', '{*, !*/*}', '{*, !*/*}'), gundb.revoke_peer('gundb_all')"),
+        "all now gets ALL",
+    );
     let (_, said) = invite(&firm, &["asked", "--pull", "*"]);
     assert!(said.contains("asked gets all scopes") && !said.contains("warning"), "{said}");
     let (_, said) = invite(&firm, &["slip", "--scope", "north,South"]);
     has(said.clone(), "slip gets the scopes \"South\", \"north\"");
     assert!(said.contains("scope \"South\" has no rows") && !said.contains("\"north\" has no rows"), "{said}");
+    has(psql(&firm, "SELECT gundb.add_peer('slip', 'file:///media/stick')"), "slip now gets ALL scopes");
     for (name, list, given) in
         [("whole", "Perth, WA", "Perth, WA"), ("escaped", r"Perth\, WA,north", "north + Perth, WA")]
     {
@@ -146,6 +151,9 @@ async fn scopes_are_counted_before_any_is_made() {
     has(psql(&firm, &dry_run), "1 row with invalid scopes");
     hub.run("DELETE FROM sale WHERE id = 'bad'").await;
     has(psql(&firm, &dry_run), "no peer gets 4 rows, in scope/, scope/Nort, scope/south");
+
+    invite(&firm, &["early"]);
+    has(psql(&firm, &dry_run), "these peers get all scopes: early");
 
     hub.run("INSERT INTO sale SELECT n, n FROM generate_series(1, 5000) n").await;
     let said = psql(&firm, &SCOPES.replace("strict => true,", ""));

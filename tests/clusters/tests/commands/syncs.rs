@@ -131,9 +131,15 @@ async fn single_sync_says_that_the_hub_lacks_its_own_dropped_events() {
     let ship = world.enrol("ship").await;
     world.hub.run("SELECT gundb.grant_peer('gundb_ship', accept => 'any')").await;
     has(world.sync(&ship), "hub: everything was exchanged");
+    // The events come back only in a new run, which waits for all writers.
+    let writer = world.server.connect("hub").await;
+    writer.run("BEGIN; LOCK prices IN ROW EXCLUSIVE MODE").await;
     world.hub.run("SELECT gundb.drop_stream('sales')").await;
     world.hub.run("SELECT gundb.create_stream('sales')").await;
     has(world.sync(&ship), "hub: the peer lacks events that it wrote and has dropped");
+    writer.run("COMMIT").await;
+    world.until_says(&ship, &["sync", "--once"], "hub: everything was exchanged").await;
+    assert_eq!(world.hub.number("SELECT count(*) FROM sales").await, 10);
 }
 
 #[tokio::test(flavor = "multi_thread")]

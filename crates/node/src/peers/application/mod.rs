@@ -29,6 +29,7 @@ use crate::store::{Appended, Edge};
 use gundb_core::Event;
 use gundb_core::sync::filter::{Filter, SYSTEM_STREAM};
 use gundb_replication::NodeStore;
+use gundb_site::delivery::Unsent;
 use gundb_transport::grpc::application::{Application, EventPage, RowPage};
 use gundb_transport::grpc::wire::{self, view_at_request::At};
 use gundb_transport::grpc::{Credentials, Refusal, RefusalKind};
@@ -272,6 +273,7 @@ impl Application for Counter {
             let (unsent, oldest_unsent_ms) = found.map_or((0, 0), |unsent| (unsent.events, unsent.oldest.millis()));
             wire::StreamStatus { name: name.to_owned(), events, unsent, oldest_unsent_ms }
         }));
+        let is_callers = |it: &&Unsent| caller.read.matches(&it.stream) || caller.append.matches(&it.stream);
         let peers = self.states.all().into_iter().map(|(name, state)| wire::PeerStatus {
             name,
             url: state.url,
@@ -287,7 +289,7 @@ impl Application for Counter {
             site: own.site.to_string(),
             name: own.name,
             clock: held.to_string(),
-            unsent: streams.iter().map(|stream| stream.unsent).sum(),
+            unsent: unsent.iter().filter(is_callers).map(|unsent| unsent.events).sum(),
             streams,
             peers: peers.collect(),
             clock_ahead_ms: self.edge.clock_ahead().as_millis() as u64,
