@@ -167,6 +167,26 @@ pub fn try_pg<T: Copy>(f: impl FnOnce() -> T) -> Result<T, Failure> {
     }
 }
 
+/// Runs `f`, and returns a lock timeout as its error, also one that has met pgrx's guard and so became a panic. Any
+/// call through `pg_sys` that opens a relation can wait for a lock. The caller must roll back.
+pub fn with_lock_timeouts<T>(f: impl FnOnce() -> Result<T, Failure>) -> Result<T, Failure> {
+    catch_unwind(AssertUnwindSafe(f)).unwrap_or_else(|payload| Err(lock_timeout_of(payload)))
+}
+
+#[cold]
+fn lock_timeout_of(payload: Box<dyn Any + Send>) -> Failure {
+    match payload.downcast_ref() {
+        Some(pg_sys::panic::CaughtError::PostgresError(report))
+            if report.sql_error_code() == pgrx::PgSqlErrorCode::ERRCODE_LOCK_NOT_AVAILABLE =>
+        {
+            // SAFETY: pgrx has copied the error, and leaves this to whoever handles it.
+            unsafe { pg_sys::FlushErrorState() };
+            Error::new(state::LOCK_NOT_AVAILABLE, report.message()).into()
+        }
+        _ => resume_unwind(payload),
+    }
+}
+
 /// Copies the error that was just raised into memory that outlives whatever it passes, and returns to `context`.
 ///
 /// # Safety

@@ -6,7 +6,7 @@
 //! way round.
 
 use crate::error::Result;
-use crate::pg::boundary::try_pg;
+use crate::pg::boundary::{try_pg, with_lock_timeouts};
 use core::ffi::c_char;
 use pgrx::pg_sys;
 
@@ -80,7 +80,7 @@ impl Drop for Subtransaction {
 pub fn attempt<T>(f: impl FnOnce() -> Result<T>) -> Result<Result<T>> {
     let begun = Subtransaction::begin()?;
     let memory = begun.memory;
-    let outcome = f();
+    let outcome = with_lock_timeouts(f);
     // SAFETY: it is older than the subtransaction, and so still there.
     unsafe { pg_sys::CurrentMemoryContext = memory };
     match outcome {
