@@ -146,6 +146,11 @@ impl<L: Log<Error = Error> + Parts> Keyring for Keys<'_, L> {
         gundb_trust::noted_requirement(self)
     }
 
+    /// Only a database gives tables their scopes.
+    fn gives_scopes(&self) -> Result<bool> {
+        Ok(false)
+    }
+
     fn is_updated(&self) -> Result<bool> {
         Ok(self.log.parts().0.meta(meta_keys::SIGNS)?.is_none())
     }

@@ -219,6 +219,6 @@ async fn application_writes_a_table_only_within_the_scopes_of_its_token() {
         |event: &str| client.send("POST", "/v1/streams/sale/events", &[("Authorization", &bearer)], event).body;
     has(append(r#"{"type": "Inserted", "key": "s", "data": {"shop": "south"}}"#), "you may not append to");
     has(append(r#"{"type": "Updated", "key": "secret", "data": {"code": "x"}}"#), "has no row secret in the scopes");
-    has(append(r#"{"type": "Inserted", "key": "t", "data": {"total": 2}}"#), "appended");
+    has(append(r#"{"type": "Inserted", "key": "t", "data": {"total": 2}}"#), r#""duplicate":false"#);
     until_says(&firm.hub, SALES, "[n:north:1 secret:south:1 t:north:2]").await;
 }
