@@ -402,3 +402,46 @@ async fn old_site_writes_and_relays_a_table_that_gains_scopes() {
     until_says(&hub, ROWS, "{1,2,3,4,5}").await;
     until_says(&north, ROWS, "{1,3,5}").await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs the last release: make test-mixed"]
+async fn old_sites_exchange_on_while_new_ones_change_scopes_and_warn_of_delivery() {
+    use crate::scripted::until;
+    use crate::trust::until_says;
+    const TABLE: &str = "CREATE TABLE sale (id int PRIMARY KEY, shop text)";
+    const ROWS: &str = "SELECT array_agg(id ORDER BY id)::text FROM sale";
+    const PROBLEMS: &str = "SELECT message FROM gundb.check_health('tables')";
+    let (new, old) = (Cluster::start(&Postgres::fifteen(), &[]), Cluster::start(&Postgres::previous(), &[]));
+    let (hub, north, south) = (new.database("hub").await, new.database("north").await, old.database("south").await);
+    hub.run(&format!("SELECT gundb.set_site_name('hub'); {TABLE}; INSERT INTO sale VALUES (1, 'north'), (2, 'south')"))
+        .await;
+    hub.run(r#"SELECT gundb.track_schema(options => '{"*": {"scope": "shop"}}')"#).await;
+    let invite = async |at: &Session, inviter: &str, name: &str, scope: &str| {
+        let (address, own) =
+            (url(new.home(), "nobody", inviter).replace("nobody@", ""), format!("'{{*, !*/*, */{scope}}}'"));
+        at.value(&format!("SELECT gundb.invite('{name}', '{address}', {own}, {own})")).await
+    };
+    for (name, site) in [("north", &north), ("south", &south)] {
+        site.run(&format!("{TABLE}; SELECT gundb.join('{}')", invite(&hub, "hub", name, name).await)).await;
+        until(site, "SELECT gundb.sync_now('hub')").await;
+        site.run("SELECT gundb.track_schema()").await;
+    }
+    let home = tempfile::tempdir().expect("a directory");
+    let tablet = home.path().join("tablet").display().to_string();
+    previously(&tablet, &["join", &invite(&north, "north", "tablet", "north").await]);
+    let sell = |key: &str| {
+        previously(&tablet, &["append", "scope/north", "Inserted", "--key", key, "--data", r#"{"shop": "north"}"#]);
+        previously(&tablet, &["sync", "--once"]);
+    };
+    sell("sale/3");
+    until_says(&hub, PROBLEMS, "Site north cannot pass on changes").await;
+    hub.run("SELECT gundb.grant_scope('south', 'north')").await;
+    hub.run(&hub.value("SELECT substring(what_to_do, 'SELECT [^;]*') FROM gundb.check_health('tables')").await).await;
+    sell("sale/4");
+    until_says(&south, ROWS, "{1,2,3,4}").await;
+    south.run("INSERT INTO sale VALUES (5, 'north')").await;
+    until_says(&north, ROWS, "{1,3,4,5}").await;
+    for site in [&hub, &north, &south] {
+        until_says(site, PROBLEMS, "No tracked table has a problem").await;
+    }
+}
