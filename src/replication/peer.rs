@@ -11,7 +11,6 @@ use crate::replication::rights;
 use crate::replication::url;
 use crate::sql_function;
 use crate::state::transaction;
-use crate::trust::scopes::warn_if_widened;
 use gundb_core::limits::is_name;
 use gundb_core::report::EXPECTED_MS;
 use gundb_core::sync::filter::Filter;
@@ -255,7 +254,7 @@ sql_function! {
         begin_peering()?;
         rights::record_peer(None, &peer)?;
         if let Some(terms) = terms_of(name)? {
-            warn_if_widened(name, &terms.pull, &peer.push)?;
+            rights::warn_if_widened(name, &terms.pull, &peer.push)?;
         }
         Ok(call.void())
     }
@@ -482,7 +481,7 @@ sql_function! {
         }
         rights::record_grant(name, former.as_ref(), None)?;
         if let Some((terms, former)) = invited_terms(name)?.zip(former) {
-            warn_if_widened(&terms.name, &former.pull, &terms.pull)?;
+            rights::warn_if_widened(&terms.name, &former.pull, &terms.pull)?;
         }
         if catalog::has_invited()? {
             boundary::notice_with_hint("invited sites can still connect as this role, on the terms of their invitations", INVITED)?;

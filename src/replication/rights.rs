@@ -2,7 +2,9 @@
 
 use crate::catalog::{self, Grant, Peer};
 use crate::error::Result;
+use crate::pg::boundary;
 use crate::replication::keyring;
+use gundb_core::sync::filter::Filter;
 use gundb_trust::rights::{Holder, Rights, RightsChange};
 
 fn record(of: Holder, rights: Option<Rights>) -> Result<()> {
@@ -47,4 +49,16 @@ pub fn fold_grant(name: &str) -> Result<Option<Rights>> {
     }
     catalog::end_grant(&role)?;
     record_grant(&role, Some(&grant), None).map(|()| Some(moved))
+}
+
+/// Warns if a link lets an invited site get all scopes, although its other rights give it only some.
+pub fn warn_if_widened(name: &str, before: &[String], now: &[String]) -> Result<()> {
+    let [before, now] = [before, now].map(|patterns| Filter::parse(patterns).unwrap_or_default());
+    let tables = catalog::scoped_tables(None)?;
+    let Some((_, group)) = tables.iter().find(|(_, group)| now.matches_group(group) && !before.matches_group(group))
+    else {
+        return Ok(());
+    };
+    let message = format!("{name} now gets ALL scopes ({group}/*), that is the rows of every site");
+    boundary::warning_with_hint(message, "To give it only its own, set push and pull to {*, !*/*, */VALUE}.")
 }

@@ -13,5 +13,5 @@ mod invitation;
 mod lost;
 mod parcels;
 mod revocation;
-pub mod scopes;
+mod scopes;
 pub mod status;

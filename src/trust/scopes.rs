@@ -133,18 +133,6 @@ pub fn refuse_wider_role(terms: &Terms, role: &str) -> Result<()> {
         .into())
 }
 
-/// Warns if a link lets an invited site get all scopes, although its other rights give it only some.
-pub fn warn_if_widened(name: &str, before: &[String], now: &[String]) -> Result<()> {
-    let [before, now] = [before, now].map(|patterns| Filter::parse(patterns).unwrap_or_default());
-    let tables = catalog::scoped_tables(None)?;
-    let Some((_, group)) = tables.iter().find(|(_, group)| now.matches_group(group) && !before.matches_group(group))
-    else {
-        return Ok(());
-    };
-    let message = format!("{name} now gets ALL scopes ({group}/*), that is the rows of every site");
-    boundary::warning_with_hint(message, "To give it only its own, set push and pull to {*, !*/*, */VALUE}.")
-}
-
 /// Says which scopes an invitation gives, and warns if the invited site's events would not get beyond this one.
 pub fn describe(terms: &Terms, is_asked: bool) -> Result<()> {
     let groups = groups()?;

@@ -54,8 +54,8 @@ pub trait Backend {
     fn stored_stream(&self, stream: StreamId) -> Result<Option<String>, Self::Error>;
     /// Returns the configured peers. It may return the grants too.
     fn links(&self) -> Result<Vec<ConfiguredLink>, Self::Error>;
-    /// Returns the links with the peers' filters and clocks. Call it before [`Backend::in_snapshot`], or a peer may seem
-    /// to have more of this site's events than the site itself.
+    /// Returns the links with the peers' filters and clocks. Call it before [`Backend::in_snapshot`], or a peer may
+    /// seem to have more of this site's events than the site itself.
     fn peers(&self) -> Result<Peers, Self::Error>;
     /// Returns the filters in a site's last hellos, for both directions, as far as they are kept.
     fn filters_of(&self, site: SiteId) -> Result<Vec<Filter>, Self::Error>;

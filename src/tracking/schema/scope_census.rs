@@ -4,10 +4,9 @@ use crate::catalog::{self, SchemaTable};
 use crate::error::Result;
 use crate::pg::boundary::warning_with_hint;
 use crate::settings;
-use crate::tracking::links;
 use crate::tracking::schema::drift::list;
 use crate::tracking::schema::lock_budget::{self, LOCKS_PER_SCOPE};
-use crate::tracking::schema::scope_forecast::{is_readable, scope_of};
+use crate::tracking::schema::scope_forecast::{expected_links, is_readable, scope_of};
 use crate::tracking::scopes::choice::{Choice, Choices, Doubt};
 use crate::tracking::table;
 use gundb_core::tracked::scope;
@@ -17,7 +16,7 @@ use std::collections::BTreeMap;
 /// Counts the rows of the tables that get scopes, and warns of what it finds. Refuses the tables for whose scopes the
 /// locks would run out, and in a dry run those with invalid ones. Returns the number of locks that the scopes take.
 pub fn take(choices: &mut Choices, tables: &[SchemaTable], is_dry_run: bool) -> Result<i64> {
-    let (links, all) = (links::expected()?, Vec::from_iter(tables));
+    let (links, all) = (expected_links()?, Vec::from_iter(tables));
     let (mut rows, mut roots) = (BTreeMap::<String, u64>::new(), Vec::new());
     for table in tables {
         let Some((group, is_root)) = group_of(choices, &table.name) else { continue };

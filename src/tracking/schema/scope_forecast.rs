@@ -4,22 +4,43 @@ use crate::catalog::{self, LinkFilters, SchemaTable, quote_identifier};
 use crate::error::Result;
 use crate::pg::boundary::warning_with_hint;
 use crate::pg::partition;
+use crate::replication::keyring;
 use crate::tracking::schema::drift::list;
 use crate::tracking::scopes::choice::{Choice, Choices};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::{conflicts, links};
 use gundb_core::quantity;
 use gundb_core::sync::filter::Filter;
+use gundb_trust::{Keyring, Terms, revocation, rights};
 use pgrx::pg_sys::{AccessShareLock, Oid};
 
 fn warn(opening: &str, names: &[String], hint: &str) -> Result<()> {
     if names.is_empty() { Ok(()) } else { warning_with_hint(format!("{opening}: {}", list(names)), hint) }
 }
 
+/// Returns the links that will carry events from now on: without those of revoked sites, and with one for each code
+/// that may still be used.
+pub fn expected_links() -> Result<Vec<LinkFilters>> {
+    let mut links = links::all()?;
+    if !catalog::keeps_keys()? {
+        return Ok(links);
+    }
+    let gone = keyring::read(|keys| revocation::gone(keys, keys.retired()?))?;
+    links.retain(|link| link.site.is_none_or(|site| !gone.contains(&site)));
+    for name in catalog::invited_by_line()? {
+        let Some(Terms { name, push, pull, .. }) = keyring::read(|keys| rights::open_terms(keys, &name))? else {
+            continue;
+        };
+        let [inward, outward] = [push, pull].map(|patterns| vec![Filter::parse(&patterns).unwrap_or_default()]);
+        links.push(LinkFilters { peer: name, outward, inward, ..Default::default() });
+    }
+    Ok(links)
+}
+
 /// Names the peers that get all scopes of a group, or none, or that cannot keep to them.
 pub fn warn_of_links(choices: &Choices, gaining: &[&Tracked]) -> Result<()> {
     let group = |choice: &Choice| if let Choice::Column { group, .. } = choice { Some(group.clone()) } else { None };
-    let (groups, links) = (Vec::from_iter(choices.0.values().flatten().filter_map(group)), links::expected()?);
+    let (groups, links) = (Vec::from_iter(choices.0.values().flatten().filter_map(group)), expected_links()?);
     let peers = |test: &dyn Fn(&LinkFilters) -> bool| {
         Vec::from_iter(links.iter().filter(|link| test(link)).map(|link| link.peer.clone()))
     };

@@ -81,7 +81,7 @@ impl Status {
         if context.out.is_json() {
             return context.out.line(document);
         }
-        // An empty store has no last stamp, and one that has sent all no oldest event. All other missing figures are unknown.
+        // An empty store has no last stamp, and one that has sent all no oldest event. Other gaps are unknown figures.
         let is_unknown = |name: &str, value: &Value| match name {
             "last_hlc" => figures.events.is_none(),
             "oldest_unsent" => figures.unsent.is_none(),

@@ -68,7 +68,7 @@ impl Outcome {
         outcome
     }
 
-    /// Adds the events that no link takes, given their streams and numbers. That is no failure, since filters choose so.
+    /// Adds the events that no link takes, given their streams and numbers. Filters choose so: it is no failure.
     pub(super) fn leaving(&self, kept: &[(String, u64)]) -> Outcome {
         let mut outcome = self.clone();
         let Some(sentence) = kept_here(kept).filter(|_| self.is_done) else { return outcome };

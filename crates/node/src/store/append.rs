@@ -18,8 +18,9 @@ use crate::store::Edge;
 use crate::store::definitions::Stream;
 use crate::store::dropped_keys::dropped_of_key;
 use crate::store::frames::DATA_BYTES_MAX;
+use crate::store::last_words::stored_peers;
 use crate::store::reader::Reader;
-use crate::store::routing::Router;
+use crate::store::routing::{Change, Router};
 use crate::store::tables;
 use crate::store::transaction::{EventSource, StoreTransaction, now_ms, random, uuid_v7};
 
@@ -189,9 +190,13 @@ fn routed(
     }
     let (mut all, mut scopes) = (Vec::<Ready>::new(), BTreeSet::new());
     let allowed = allowed.cloned().unwrap_or_else(Filter::all);
-    let mut router = Router::new(writing, &allowed);
+    let peers = || stored_peers(&*writing.tables, writing.state.site, writing.directory);
+    let mut router = Router::new(&*writing, &writing.state.definitions, &writing.state.clock, &allowed, &peers);
     for (at, one) in ready.iter().enumerate() {
-        all.push(match router.route(&one.new, &one.value).map_err(|why| why.of_event(at))? {
+        let New { stream, kind, key, id, expected_version, .. } = &one.new;
+        let (key, expects_version) = (key.as_deref(), expected_version.is_some());
+        let change = Change { stream, kind, key, id: *id, data: &one.value, expects_version };
+        all.push(match router.route(&change).map_err(|why| why.of_event(at))? {
             None => one.clone(),
             Some((stream, key)) => {
                 scopes.insert(stream.clone());

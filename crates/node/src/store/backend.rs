@@ -33,7 +33,7 @@ use crate::store::retention::deleting;
 use crate::store::transaction::{EventSource, StoreTransaction, now_ms, uuid_v7};
 use crate::store::transfers;
 use crate::store::writer_state::number_of;
-use crate::store::{FILE, dropped_keys, forget, link_states, links, meta_keys};
+use crate::store::{FILE, dropped_keys, forget, last_words, links, meta_keys};
 use crate::view::{View, fold_again, fold_anew, kept, rebuild_onto, rebuild_outdated, unindex};
 
 impl StoreTransaction<'_, '_> {
@@ -80,7 +80,7 @@ impl Backend for StoreTransaction<'_, '_> {
     }
 
     fn peers(&self) -> Result<Peers> {
-        Ok(link_states::stored_peers(self))
+        Ok(last_words::stored_peers(&*self.tables, self.state.site, self.directory))
     }
 
     fn filters_of(&self, site: SiteId) -> Result<Vec<Filter>> {

@@ -1,108 +1,28 @@
-//! The filters and clocks that peers have last told, in a file beside the store. They feed the
-//! [account of delivery](gundb_site::delivery), also of commands that run while no peer is connected.
-//!
-//! Invariant: the file never has more than a peer has confirmed. It may be a second behind, and a crash may lose it.
-//! It is no part of the store, so that a confirmation costs no commit.
+//! Notes what peers say while this process exchanges events, and saves it among their [last words](super::last_words).
 
-use std::collections::BTreeMap;
-use std::fs::{self, File};
-use std::io::Write;
-use std::path::Path;
 use std::sync::{Arc, PoisonError};
 use std::time::{Duration, Instant};
 
+use gundb_core::Clock;
 use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::Accept;
-use gundb_core::{Clock, SiteId, as_text};
-use gundb_replication::{ConfiguredLink, LinkKind, LinkState, row_security};
+use gundb_replication::{LinkKind, LinkState, row_security};
 use gundb_site::Backend;
-use gundb_site::delivery::{PeerLink, Peers, courier};
-use serde::{Deserialize, Serialize};
+use gundb_site::delivery::{Peers, courier};
 
-use crate::durable::keep_owner;
 use crate::error::Result;
-use crate::store::forget::Parts;
+use crate::store::Edge;
+use crate::store::last_words::{Heard, LastWord, filter, peers, read, write};
 use crate::store::transaction::now_ms;
-use crate::store::{Edge, links};
 
-const FILE_NAME: &str = "links.json";
 /// Time for which appends use the same links, unless a peer says something.
 const RECENT: Duration = Duration::from_secs(1);
-
-/// The last word of each peer. A site that connects to this one is stored under `GRANT/SITE`.
-pub type Heard = BTreeMap<String, LastWord>;
-
-/// The last hello of a peer, and the events that it has confirmed since.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LastWord {
-    peer: String,
-    #[serde(with = "as_text")]
-    site: SiteId,
-    /// This site's push and pull, for a peer that connects to it. Those of other peers are in the configuration.
-    granted: Option<[Vec<String>; 2]>,
-    accepts_any: bool,
-    their_push: Vec<String>,
-    their_pull: Vec<String>,
-    takes_only_own: bool,
-    #[serde(with = "as_text")]
-    holds: Clock,
-    /// False if `holds` has only this site's lanes. Only a relay needs the others, and only toward its hub.
-    is_whole: bool,
-}
-
-fn filter(patterns: &[String]) -> Filter {
-    Filter::parse(patterns).unwrap_or_default()
-}
-
-fn read(directory: Option<&Path>) -> Heard {
-    let bytes = directory.and_then(|directory| fs::read(directory.join(FILE_NAME)).ok());
-    bytes.and_then(|bytes| serde_json::from_slice(&bytes).ok()).unwrap_or_default()
-}
-
-fn write(directory: &Path, heard: &Heard) -> std::io::Result<()> {
-    let (path, unfinished) = (directory.join(FILE_NAME), directory.join(FILE_NAME).with_extension("json.unfinished"));
-    let mut file = File::create(&unfinished)?;
-    keep_owner(directory, &file);
-    file.write_all(&serde_json::to_vec(heard)?)?;
-    fs::rename(&unfinished, path)
-}
-
-/// Returns the site's links, as far as the file knows them.
-pub fn stored_peers(log: &impl Parts) -> Peers {
-    peers(log, &read(log.directory()))
-}
-
-fn peers(log: &impl Parts, heard: &Heard) -> Peers {
-    let (reader, own, _) = log.parts();
-    let with_word = |link: PeerLink, word: &LastWord| PeerLink {
-        site: Some(word.site),
-        accepts_any: word.accepts_any,
-        takes_only_own: word.takes_only_own,
-        outward: [link.outward, vec![filter(&word.their_pull)]].concat(),
-        inward: [link.inward, vec![filter(&word.their_push)]].concat(),
-        holds: Some(word.holds.clone()),
-        is_partial: !word.is_whole,
-        ..link
-    };
-    let link = |peer, push, pull| PeerLink { peer, outward: vec![push], inward: vec![pull], ..PeerLink::default() };
-    // The commands that use an invalid configuration say so.
-    let configured = links::all(reader, log.directory()).unwrap_or_default().into_iter().filter(|link| link.is_peer);
-    let dialled = configured.map(|ConfiguredLink { name, push, pull, .. }| {
-        let word = heard.get(&name);
-        word.into_iter().fold(PeerLink { accepts_any: true, ..link(name, push, pull) }, with_word)
-    });
-    let inbound = heard.values().filter_map(|word| {
-        let [push, pull] = word.granted.as_ref()?;
-        Some(with_word(link(word.peer.clone(), filter(push), filter(pull)), word))
-    });
-    Peers { own: [own].into(), links: dialled.chain(inbound).collect(), is_database: false }
-}
 
 impl Edge {
     /// Returns the site's links, with all that this process has heard.
     pub(crate) fn peers(&self) -> Result<Peers> {
         let heard = self.merged(read(self.directory()));
-        Ok(peers(&self.log()?, &heard))
+        Ok(peers(&self.snapshot()?, self.site(), self.directory(), &heard))
     }
 
     /// Like [`Edge::peers`], but reads no file if it has just done so.

@@ -15,7 +15,9 @@
 //! | `upkeep`, `failures` | the work that this thread does by itself, and its failures |
 //! | `transaction` | the current write transaction |
 //! | `backend` | that transaction, for the procedures that all sites share |
-//! | `append` | appends of this site's events |
+//! | `append`, `routing` | appends of this site's events; the scopes of those that name a table |
+//! | `last_words`, `link_states` | the filters and clocks that peers have told, in their file and as they come |
+//! | `reserve` | room on the disk that appends leave free |
 //! | `apply` | events from other sites |
 //! | `frames` | such events as bundles, while they wait |
 //! | `refusal` | stored refusals of such events |
@@ -53,6 +55,7 @@ pub mod forget;
 mod frames;
 #[doc(hidden)]
 pub mod keys;
+mod last_words;
 mod lazy_file;
 mod link_states;
 mod links;
@@ -162,7 +165,7 @@ pub struct Edge {
     /// Source of the peers in this site's reports.
     links: Mutex<Option<Weak<Links>>>,
     /// The words of peers that are not saved yet.
-    heard: Mutex<link_states::Heard>,
+    heard: Mutex<last_words::Heard>,
     /// The links as appends have last read them, with the time.
     recent_peers: Mutex<Option<(Instant, Arc<Peers>)>>,
     /// The last results of the health checks in these reports.
