@@ -53,6 +53,7 @@ use crate::store::{Appended, Dismissal, New};
 use crate::view::range::RowRange;
 use crate::view::{Change, Definition, Row, View};
 
+#[doc(hidden)]
 pub(crate) use edge_delivery::NO_PEER_TAKES;
 pub use listed_peer::{ExchangeState, ListedPeer};
 pub use peer_status::PeerStatus;
