@@ -53,7 +53,8 @@ use crate::store::{Appended, Dismissal, New};
 use crate::view::range::RowRange;
 use crate::view::{Change, Definition, Row, View};
 
-#[doc(hidden)]
+#[cfg(feature = "cli")]
+#[cfg(feature = "cli")]
 pub(crate) use edge_delivery::NO_PEER_TAKES;
 pub use listed_peer::{ExchangeState, ListedPeer};
 pub use peer_status::PeerStatus;
