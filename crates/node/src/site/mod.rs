@@ -54,7 +54,6 @@ use crate::view::range::RowRange;
 use crate::view::{Change, Definition, Row, View};
 
 #[cfg(feature = "cli")]
-#[cfg(feature = "cli")]
 pub(crate) use edge_delivery::NO_PEER_TAKES;
 pub use listed_peer::{ExchangeState, ListedPeer};
 pub use peer_status::PeerStatus;
