@@ -14,4 +14,8 @@ COMMENT ON COLUMN gundb.stream.oldest_unsent IS 'Age of the oldest of those.';
 
 -- include 480-scopes.sql grant_scope
 
+-- include 535-losses.sql
+-- The worker looks through the histories of tables once, for what the last version has lost.
+DELETE FROM gundb.contested_search WHERE view = 0;
+
 -- include 995-privileges.sql

@@ -10,9 +10,9 @@ use crate::error::Result;
 use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner, as_table_owner};
 use gundb_core::Hlc;
 use gundb_core::StreamId;
-use gundb_core::tracked::{ACT, CLASH, DELETED, INSERTED, UPDATED};
+use gundb_core::tracked::{ACT, CLASH, DELETED, INSERTED, Loss, MOVED, UPDATED};
 use pgrx::pg_sys::{self, Oid};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns false for an extension before 0.3.4, which notes nothing.
 pub fn notes_contested() -> Result<bool> {
@@ -32,6 +32,11 @@ pub fn note_contested_since(relation: Oid, stream: StreamId, keys: &[String], si
     let (Some(since), true) = (since, keeps_since()?) else { return note_contested(relation, stream, keys) };
     let args = [arg::oid(relation), arg::uuid(stream.0.as_bytes()), texts_of(keys), super::hlc_arg(since)?];
     write("INSERT INTO gundb.contested SELECT $1, $2, unnest($3), $4", &args)
+}
+
+/// Returns false for an extension before 0.6.0.
+pub fn keeps_losses() -> Result<bool> {
+    Ok(own_table("losses_watched")?.is_some())
 }
 
 fn keeps_since() -> Result<bool> {
@@ -133,7 +138,7 @@ pub fn disputed_keys(part: PartId, history: Oid) -> Result<Vec<String>> {
     as_table_owner(history, || spi::connect(keys))
 }
 
-/// Returns false if a key has no events that can belong to a clash or an overlap, other than counters.
+/// Returns false if a key has no events that can belong to a clash, an overlap or a loss, other than counters.
 pub fn may_be_disputed(history: Oid, key: &str) -> Result<bool> {
     let statement = format!("SELECT FROM ONLY {} WHERE key = $1 HAVING {}", table_label(history)?, is_disputable());
     as_table_owner(history, || {
@@ -142,7 +147,10 @@ pub fn may_be_disputed(history: Oid, key: &str) -> Result<bool> {
 }
 
 fn is_disputable() -> String {
-    format!("bool_or(meta ?| '{{{CLASH}, {ACT}}}') OR count(*) FILTER (WHERE type = '{INSERTED}') > 1")
+    format!(
+        "bool_or(meta ?| '{{{CLASH}, {ACT}, {MOVED}}}') OR count(*) FILTER (WHERE type = '{INSERTED}') > 1
+         OR count(DISTINCT site) > 1"
+    )
 }
 
 /// Returns the keys that have several events with one id. Reads the whole index on ids.
@@ -209,6 +217,7 @@ pub struct KeyNote {
     /// Names of the columns with open overlaps. An empty one stands for the whole row.
     pub overlapping: Vec<String>,
     pub is_given_twice: bool,
+    pub losses: BTreeSet<Loss>,
 }
 
 /// Leaves one note for each of these keys that is `contested`, and none for the others.
@@ -220,15 +229,19 @@ pub fn review_keys(
 ) -> Result<()> {
     let has_results = super::takes_options()?;
     let results = if has_results { "since, lost, overlapping, is_given_twice" } else { "NULL, NULL, NULL, NULL" };
+    let has_losses = keeps_losses()?;
+    let losses = if has_losses { "losses" } else { "NULL" };
     let statement = format!(
-        "SELECT key, ctid::text, {results} FROM gundb.contested WHERE relation = $1 AND key = ANY ($2) AND stream = $3"
+        "SELECT key, ctid::text, {results}, {losses} FROM gundb.contested WHERE relation = $1 AND key = ANY ($2) AND stream = $3"
     );
     let note = |row: Row| {
         let (overlapping, is_given_twice) = (row.text_array(5).unwrap_or_default(), row.bool(6) == Some(true));
+        let losses =
+            row.text_array(7).unwrap_or_default().iter().filter_map(|it| serde_json::from_str(it).ok()).collect();
         Some((
             row.text(1)?,
             row.text(2)?,
-            KeyNote { since: row.hlc(3), lost: row.int8(4), overlapping, is_given_twice },
+            KeyNote { since: row.hlc(3), lost: row.int8(4), overlapping, is_given_twice, losses },
         ))
     };
     let mut notes = read(&statement, &[arg::oid(relation), texts_of(keys), arg::uuid(stream.0.as_bytes())], note)?;
@@ -249,8 +262,10 @@ pub fn review_keys(
             arg::of(pg_sys::INT8OID, note.lost.map(Into::into)),
             texts_of(&note.overlapping),
             arg::bool(note.is_given_twice),
+            texts_of(&Vec::from_iter(note.losses.iter().filter_map(|loss| serde_json::to_string(loss).ok()))),
         ];
-        write("INSERT INTO gundb.contested VALUES ($1, $2, $3, $4[1], $5, $6, $7)", &args)
+        let losses = if has_losses { ", $8" } else { "" };
+        write(&format!("INSERT INTO gundb.contested VALUES ($1, $2, $3, $4[1], $5, $6, $7{losses})"), &args)
     })
 }
 
@@ -315,9 +330,12 @@ pub fn search_again(table: Oid) -> Result<()> {
 
 /// Makes the worker count the conflicts of all noted keys of a table again.
 pub fn count_again(table: Oid) -> Result<()> {
-    let statement = "INSERT INTO gundb.contested SELECT relation, stream, key, since FROM gundb.contested
-                      WHERE relation = $1 AND overlapping <> '{}'";
-    write(statement, &[arg::oid(table)])
+    let losses = if keeps_losses()? { "|| losses" } else { "" };
+    let statement = format!(
+        "INSERT INTO gundb.contested SELECT relation, stream, key, since FROM gundb.contested
+          WHERE relation = $1 AND overlapping {losses} <> '{{}}'"
+    );
+    write(&statement, &[arg::oid(table)])
 }
 
 /// Removes the notes of a key that has no events any more.

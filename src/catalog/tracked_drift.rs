@@ -1,11 +1,11 @@
 //! Queries that compare this site's tables with those that other sites have declared. None locks a user's table.
 
 use crate::catalog::tracked_schemas::{IS_PLAIN_TABLE, select};
-use crate::catalog::{clock_arg, epoch_clock, system_table, table_label};
+use crate::catalog::{epoch_clock, system_table};
 use crate::error::Result;
 use crate::pg::spi::{Arg, Row, arg, as_owner};
+use gundb_core::tracked::TABLE_TRACKED;
 use gundb_core::tracked::schema::SCHEMA_TRACKED;
-use gundb_core::tracked::{ADD, CARRIED, TABLE_TRACKED};
 use gundb_core::{Clock, SiteId};
 use pgrx::pg_sys::Oid;
 use uuid::Uuid;
@@ -70,29 +70,6 @@ pub fn seen_when_dropped(stream: &str, property: &str) -> Result<Option<Clock>> 
     let epoch = |row: Row| Some((SiteId(Uuid::from_bytes(row.uuid(1)?)), row.lane(2)?.run(), row.int8(3)? as u64));
     let Some((site, run, number)) = definitions(statement, &args, epoch)?.pop() else { return Ok(None) };
     Ok(Some(epoch_clock(&site, run, number)?.unwrap_or_default()))
-}
-
-/// Returns whether a site has given a column a value in an event that `held` covers and `seen` does not. Looks at the
-/// last thousand events of each lane.
-pub fn has_written(
-    stream_table: Oid,
-    prefix: &str,
-    site: &SiteId,
-    property: &str,
-    held: &Clock,
-    seen: &Clock,
-) -> Result<bool> {
-    let statement = format!(
-        "SELECT true FROM gundb.clock_entries($1) h LEFT JOIN gundb.clock_entries($2) s USING (site, stream, lane),
-                LATERAL (SELECT e.type, e.data FROM ONLY {} e
-                          WHERE e.site = h.site AND e.lane = h.lane AND e.seq > coalesce(s.seq, 0) AND starts_with(e.key, $5)
-                          ORDER BY e.seq DESC LIMIT 1000) e
-          WHERE h.site = $3 AND e.type <> '{CARRIED}' AND (e.data->>$4 IS NOT NULL OR e.data->'{ADD}' ? $4) LIMIT 1",
-        table_label(stream_table)?
-    );
-    let args =
-        [clock_arg(held)?, clock_arg(seen)?, arg::uuid(site.0.as_bytes()), arg::text(property), arg::text(prefix)];
-    Ok(!crate::pg::spi::as_table_owner(stream_table, || select(&statement, &args, |row| row.bool(1)))?.is_empty())
 }
 
 fn definitions<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {

@@ -76,7 +76,7 @@ sql_function! {
             return Ok(ret::dot(&revert));
         }
         let appended = revert(&table.name, table.table, vec![id])?;
-        let appended = appended.first().ok_or_else(|| internal("a revert was appended and is gone"))?;
+        let appended = appended.iter().find(|one| one.reverts == id).ok_or_else(|| internal("a revert was appended and is gone"))?;
         Ok(ret::dot(&appended.dot))
     }
 }
@@ -95,7 +95,7 @@ fn reverted_by_statement(table: Oid, id: &Uuid) -> Result<Option<Dot>> {
     Ok((is_own && reverts_held(&stream, id, Visibility::Snapshot)?.len() < held.len()).then_some(dot))
 }
 
-/// Reverts events, all of them or none.
+/// Reverts events, all of them or none. One half of a row's move takes the other along.
 fn revert(name: &str, table: Oid, mut ids: Vec<Uuid>) -> Result<Vec<Appended>> {
     if name == SYSTEM_STREAM {
         return Err(Error::new(state::WRONG_OBJECT, "cannot revert definitions")
@@ -103,24 +103,44 @@ fn revert(name: &str, table: Oid, mut ids: Vec<Uuid>) -> Result<Vec<Appended>> {
             .into());
     }
     let Some(stream) = stream::of_table(table)? else { return Err(catalog::undefined_stream(name)?) };
+    let own = planned(&stream, ids.clone())?;
+    let halves =
+        undo::other_halves(name, own.iter().filter_map(|new| Some((new.reverts, new.key.clone()?))).collect())?;
+    let mut all = Vec::new();
+    for (other, mut more) in halves.ids {
+        if other == name {
+            ids.append(&mut more);
+        } else if let Some(other) = stream::of_table(catalog::table_of(&other)?)? {
+            all.push((planned(&other, more)?, other));
+        }
+    }
+    all.insert(0, (if ids.len() > own.len() { planned(&stream, ids)? } else { own }, stream));
+    let mut appended = Vec::new();
+    for (new, stream) in &all {
+        let mut some = undo::reverting(stream, || insert(stream, new))?;
+        if some.len() < new.len() {
+            return Err(Error::new(b"40001", "a concurrent transaction has reverted some of the events")
+                .hint("Run the transaction again.")
+                .into());
+        }
+        appended.append(&mut some);
+    }
+    let keys = all.iter().map(|(new, stream)| (&**stream, new.iter().filter_map(|new| new.key.clone()).collect()));
+    undo::apply(keys.collect(), &halves.leaving).map(|()| appended)
+}
+
+/// Returns the reverts for some events of a stream. Raises an error if one cannot be reverted.
+fn planned(stream: &Stream, mut ids: Vec<Uuid>) -> Result<Vec<New>> {
     ids.sort_unstable();
     ids.dedup();
-    let targets = targets_of(&stream, &ids)?;
+    let targets = targets_of(stream, &ids)?;
     let find = |id: &Uuid| {
         let Some(target) = targets.get(id) else { return Ok(None) };
-        let reverts = reverts_held(&stream, id, Visibility::Latest)?.iter().map(|revert| revert.id).collect();
+        let reverts = reverts_held(stream, id, Visibility::Latest)?.iter().map(|revert| revert.id).collect();
         Ok(Some(Target { reverts, ..target.clone() }))
     };
-    let new = plan(name, &ids, find, |why| refusal(name, why))?;
-    undo::refuse_final(name, &ids)?;
-    let appended = undo::reverting(&stream, || insert(&stream, &new))?;
-    if appended.len() < new.len() {
-        return Err(Error::new(b"40001", "a concurrent transaction has reverted some of the events")
-            .hint("Run the transaction again.")
-            .into());
-    }
-    undo::apply(&stream, new.iter().filter_map(|new| new.key.clone()).collect())?;
-    Ok(appended)
+    let new = plan(&stream.name, &ids, find, |why| refusal(&stream.name, why))?;
+    undo::refuse_final(&stream.name, &ids).map(|()| new)
 }
 
 fn refusal(stream: &str, why: Refusal) -> Failure {

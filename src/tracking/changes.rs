@@ -13,13 +13,15 @@ use crate::state::changes::{First, Origin, TableChanges};
 use crate::state::partitions::Tid;
 use crate::state::transaction;
 use crate::tracking::content::{Before, Content, Row};
+use crate::tracking::moves::mover::Move;
+use crate::tracking::moves::trail::Place;
 use crate::tracking::options::series;
 use crate::tracking::scopes::appenders::Appenders;
 use crate::tracking::table::{Part, Tracked};
 use crate::tracking::told::ExpectedRow;
 use crate::tracking::versions::{Version, Versions};
 use gundb_core::Json;
-use gundb_core::tracked::{BECAME, DELETED, INSERTED, MOVED, UPDATED, WAS};
+use gundb_core::tracked::{BECAME, DELETED, INSERTED, MOVED, PAIRED, UPDATED, WAS};
 use pgrx::PgMemoryContexts;
 use pgrx::pg_sys;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -39,8 +41,16 @@ pub struct Expected {
 /// The versions are those of the table that `tracked` describes.
 pub unsafe fn write_moves(versions: Versions, tracked: &Tracked, gone: &[Tid], came: &[Tid]) -> Result<()> {
     let (content, appenders) = (Content::of(tracked), Appenders::new());
-    let mut writer =
-        Writer { tracked, versions, content, appenders, expected: None, moves: Vec::new(), unmerged: BTreeMap::new() };
+    let mut writer = Writer {
+        tracked,
+        versions,
+        content,
+        appenders,
+        expected: None,
+        moves: Vec::new(),
+        moving: None,
+        unmerged: BTreeMap::new(),
+    };
     let mut memory = PgMemoryContexts::new("gundb changed rows");
     // SAFETY: nothing that is allocated for a row is used after it.
     let mut in_memory = |f: &mut dyn FnMut() -> Result<()>| unsafe {
@@ -79,8 +89,16 @@ pub unsafe fn write(
     // SAFETY: the caller's promise.
     let versions = unsafe { Versions::of_notes(relation, &changes.rows)? };
     let (content, appenders) = (Content::of(tracked), Appenders::new());
-    let mut writer =
-        Writer { tracked, versions, content, appenders, expected, moves: Vec::new(), unmerged: BTreeMap::new() };
+    let mut writer = Writer {
+        tracked,
+        versions,
+        content,
+        appenders,
+        expected,
+        moves: Vec::new(),
+        moving: None,
+        unmerged: BTreeMap::new(),
+    };
     let mut memory = PgMemoryContexts::new("gundb changed rows");
     // SAFETY: nothing that is allocated for a row is used after it.
     let mut in_memory = |f: &mut dyn FnMut() -> Result<()>| unsafe {
@@ -112,7 +130,7 @@ pub unsafe fn write(
 }
 
 /// A row that left its key, or came to it.
-struct Move {
+struct KeyEvent {
     /// Hash of the key.
     hash: u64,
     tid: Tid,
@@ -137,7 +155,9 @@ struct Writer<'a> {
     content: Content<'a>,
     appenders: Appenders,
     expected: Option<&'a Expected>,
-    moves: Vec<Move>,
+    moves: Vec<KeyEvent>,
+    /// The move whose delete is written, and whose insert comes next.
+    moving: Option<Move>,
     unmerged: BTreeMap<Part, Vec<String>>,
 }
 
@@ -158,7 +178,7 @@ impl<'a> Writer<'a> {
         let Some(after) = self.versions.next_of(&before) else {
             // SAFETY: a row of the table.
             let key = unsafe { self.content.key(&old)? };
-            self.moves.push(Move { hash: hash(&key), tid, number: number as u32, key_change: KeyChange::Removed });
+            self.moves.push(KeyEvent { hash: hash(&key), tid, number: number as u32, key_change: KeyChange::Removed });
             return Ok(());
         };
         let new = self.versions.row(&after);
@@ -176,13 +196,13 @@ impl<'a> Writer<'a> {
         let row = self.versions.row(version);
         // SAFETY: a row of the table.
         let key = unsafe { self.content.key(&row)? };
-        self.moves.push(Move { hash: hash(&key), tid: version.tid(), number: number as u32, key_change });
+        self.moves.push(KeyEvent { hash: hash(&key), tid: version.tid(), number: number as u32, key_change });
         Ok(())
     }
 
     /// Finds the rows that came to the key of one that is gone.
     fn match_keys(&mut self, in_memory: &mut impl FnMut(&mut dyn FnMut() -> Result<()>) -> Result<()>) -> Result<()> {
-        let of = |key_change: KeyChange| move |(_, one): &(usize, &Move)| one.key_change == key_change;
+        let of = |key_change: KeyChange| move |(_, one): &(usize, &KeyEvent)| one.key_change == key_change;
         if !self.moves.iter().any(|one| one.key_change == KeyChange::Added) {
             return Ok(());
         }
@@ -190,7 +210,7 @@ impl<'a> Writer<'a> {
         let mut gone = gone.collect::<Vec<_>>();
         gone.sort_unstable();
         for i in 0..self.moves.len() {
-            let Move { hash, tid, key_change, .. } = self.moves[i];
+            let KeyEvent { hash, tid, key_change, .. } = self.moves[i];
             if key_change != KeyChange::Added {
                 continue;
             }
@@ -221,7 +241,7 @@ impl<'a> Writer<'a> {
 
     /// Writes the event of a row that left its key, or came to it.
     fn write_move(&mut self, changes: &TableChanges, i: usize) -> Result<()> {
-        let Move { tid, number, key_change, .. } = self.moves[i];
+        let KeyEvent { tid, number, key_change, .. } = self.moves[i];
         let number = number as usize;
         let Some(version) = self.versions.at(tid) else { return Err(internal("a changed row is gone")) };
         let row = self.versions.row(&version);
@@ -242,11 +262,13 @@ impl<'a> Writer<'a> {
                     transaction::with(|t| t.changes.partitions.deleted.insert((self.tracked.table.to_u32(), hash)));
                 }
                 let later = self.other_key(&row, i, i + 1, KeyChange::Added)?;
+                self.moving = if later.is_some() { self.begin_move(&row, &key, i + 1)? } else { None };
+                let id = self.moving.as_ref().map(|moving| moving.delete_id);
                 self.push(
                     changes,
                     number,
                     &row,
-                    RowEvent::new(DELETED, key, "{}".to_owned()),
+                    RowEvent { id, ..RowEvent::new(DELETED, key, "{}".to_owned()) },
                     later.map(|key| key.map_or((MOVED, Json::Bool(true)), |key| (BECAME, Json::String(key)))),
                 )
             }
@@ -257,6 +279,19 @@ impl<'a> Writer<'a> {
                 self.updated(changes, number, &before, &row)
             }
         }
+    }
+
+    /// Begins the move of a row to the place of the version `to`, unless the events have a row there already.
+    fn begin_move(&mut self, row: &Row, key: &str, to: usize) -> Result<Option<Move>> {
+        let version = self.versions.at(self.moves[to].tid).ok_or_else(|| internal("a moved row is gone"))?;
+        let new = self.versions.row(&version);
+        // SAFETY: rows of the table.
+        let (from, to) = unsafe {
+            let to = Place { part: self.tracked.part_of(&new)?, key: self.content.key(&new)? };
+            (Place { part: self.tracked.part_of(row)?, key: key.to_owned() }, to)
+        };
+        let is_new = self.expected_at(&to.key, &new).is_none_or(Option::is_none);
+        is_new.then(|| Move::begin(&from, to)).transpose()
     }
 
     /// Returns the key of the move `other`, if it and the move `i` are a delete and an insert that change a row's key.
@@ -291,9 +326,13 @@ impl<'a> Writer<'a> {
         };
         // SAFETY: as above.
         let data = unsafe { self.content.data(before, row)? };
-        data.map_or(Ok(()), |data| {
-            self.push(changes, number, row, RowEvent::new(kind, key, data), former.map(|key| (WAS, Json::String(key))))
-        })
+        let (Some(data), moving) = (data, self.moving.take()) else { return Ok(()) };
+        let mut event =
+            RowEvent { id: moving.as_ref().map(|moving| moving.insert_id), ..RowEvent::new(kind, key, data) };
+        let yields = moving.map_or(Ok(Vec::new()), |moving| moving.restate_clashes(&mut event))?;
+        self.push(changes, number, row, event, former.map(|key| (WAS, Json::String(key))))?;
+        // SAFETY: as above.
+        yields.into_iter().try_for_each(|event| unsafe { self.appenders.of_row(self.tracked, row)? }.push(event))
     }
 
     fn hash_in_scope(&self, key: &str, row: &Row) -> Result<u64> {
@@ -351,6 +390,9 @@ impl<'a> Writer<'a> {
         appender.set_context(changes.context(number))?;
         if event.kind != INSERTED && transaction::with(|t| t.changes.is_act()) {
             appender.mark(&mut event);
+        }
+        if event.id.is_some() {
+            appender.note(&mut event, PAIRED, Json::Bool(true));
         }
         match other_key {
             Some((name, key)) => appender.push_noting(event, name, key),

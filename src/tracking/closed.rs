@@ -1,12 +1,13 @@
-//! The closed history of a table, as far as this site still holds it. Rows do not need it, but conflicts do: a clash
-//! or an overlap stays open after a cut, and an event that comes again after one counts twice.
+//! The closed history of a table, as far as this site still holds it. Rows do not need it, but conflicts do: a clash,
+//! an overlap or a loss stays open after a cut, and an event that comes again after one counts twice.
 
 use crate::catalog;
 use crate::error::Result;
 use crate::tracking::histories::{Histories, History};
+use crate::tracking::losses::{self, Listed};
 use crate::tracking::overlaps;
 use gundb_core::retention::{Cuts, uncovered};
-use gundb_core::tracked::{ConflictKind, Cut, RowConflict};
+use gundb_core::tracked::{ConflictKind, Cut, Loss, RowConflict};
 
 pub struct HeldHistory<'a> {
     histories: &'a Histories<'a>,
@@ -34,17 +35,20 @@ impl<'a> HeldHistory<'a> {
         Ok(self.histories.history_under(self.base.as_ref(), self.histories.changes(key)?))
     }
 
-    /// Passes the open clashes and overlaps of a key to `found` that the present cut hides. Returns true if it has any.
-    pub fn each_hidden(&self, key: &str, mut found: impl FnMut(&RowConflict)) -> Result<bool> {
+    /// Passes the lasting conflicts of a key to `found` that the present cut hides. Returns true if it has any.
+    pub fn each_hidden(&self, key: &str, mut found: impl FnMut(&Listed)) -> Result<bool> {
         let Histories { tracked, stream, cut, .. } = self.histories;
         if self.base == *cut || tracked.options().series.is_none() && !catalog::may_be_disputed(stream.table, key)? {
             return Ok(false);
         }
         let whole = self.whole(key)?;
-        let mut hidden = whole.conflicts(|_| false);
-        hidden.retain(|one| one.kind == ConflictKind::Clash);
-        hidden.extend(overlaps::of(tracked, &whole));
-        hidden.retain(|one| self.hides(one));
+        let conflicts = whole.conflicts(|_| false).into_iter().chain(overlaps::of(tracked, &whole));
+        let mut hidden = Vec::from_iter(conflicts.map(|one| (one, None)));
+        losses::add(self.histories, key, &whole, &mut hidden)?;
+        hidden.retain(|(one, loss)| {
+            let is_lasting = [ConflictKind::Clash, ConflictKind::Overlap].contains(&one.kind) || loss.is_some();
+            is_lasting && *loss != Some(Loss::OldNumber) && self.hides(one)
+        });
         hidden.iter().for_each(&mut found);
         Ok(!hidden.is_empty())
     }
@@ -61,7 +65,7 @@ impl<'a> HeldHistory<'a> {
         if self.base != *cut {
             let keys = catalog::disputed_keys(tracked.id(), stream.table)?;
             for key in keys.into_iter().filter(|key| tracked.without_prefix(key).is_some()) {
-                self.each_hidden(&key, |one| lost.extend([one.other.mark, one.winner.mark]))?;
+                self.each_hidden(&key, |(one, _)| lost.extend([one.other.mark, one.winner.mark]))?;
             }
         }
         Ok((!lost.is_empty()).then(|| self.cuts.iter().rfind(|cut| !lost.iter().any(|mark| cut.covers(mark))).cloned()))

@@ -12,11 +12,12 @@ use crate::tracking::capture::write_all;
 use crate::tracking::closed::HeldHistory;
 use crate::tracking::events::Appender;
 use crate::tracking::histories::{Histories, History, each_history, with_histories};
+use crate::tracking::losses::{self, Listed};
 use crate::tracking::overlaps;
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::told::text_for;
 use crate::tracking::unfinished::refuse_unfinished;
-use gundb_core::tracked::{CLOSES, Change, ConflictKind, RowConflict, UPDATED};
+use gundb_core::tracked::{CLOSES, Change, ConflictKind, Loss, RowConflict, UPDATED};
 use gundb_core::{Hlc, Json, StreamId};
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::cell::RefCell;
@@ -126,8 +127,8 @@ fn each_conflict(histories: &Histories, key: Option<&str>, mut found: impl FnMut
         held.whole(&key)?.repeated_across(&held.cuts).iter().for_each(|conflict| found(&key, conflict));
     }
     let mut list = |key: &str, changes| {
-        shown(tracked, &held, &histories.history(changes)).iter().for_each(|conflict| found(key, conflict));
-        held.each_hidden(key, |conflict| found(key, conflict)).map(drop)
+        shown(histories, &held, key, &histories.history(changes))?.iter().for_each(|(one, _)| found(key, one));
+        held.each_hidden(key, |(one, _)| found(key, one)).map(drop)
     };
     let keys = if let Some(key) = key { Some(vec![key.to_owned()]) } else { catalog::contested_keys(tracked.id(), 0)? };
     let Some(keys) = keys else { return histories.each(None, list) };
@@ -138,10 +139,21 @@ fn each_conflict(histories: &Histories, key: Option<&str>, mut found: impl FnMut
 }
 
 /// Returns the conflicts of a row under the present cut.
-fn shown<'h>(tracked: &Tracked, held: &HeldHistory, history: &'h History) -> Vec<RowConflict<'h>> {
-    let mut all = history.conflicts(|property| tracked.column(property).is_some_and(|column| column.is_time));
-    all.extend(overlaps::of(tracked, history).into_iter().filter(|one| !held.hides(one)));
-    all
+fn shown<'h>(histories: &'h Histories, held: &HeldHistory, key: &str, history: &'h History) -> Result<Vec<Listed<'h>>> {
+    let tracked = histories.tracked;
+    let ordinary = history.conflicts(|property| tracked.column(property).is_some_and(|column| column.is_time));
+    let mut all = Vec::from_iter(ordinary.into_iter().chain(overlaps::of(tracked, history)).map(|one| (one, None)));
+    losses::add(histories, key, history, &mut all)?;
+    all.retain(|(one, _)| one.kind != ConflictKind::Overlap || !held.hides(one));
+    Ok(all)
+}
+
+/// Passes each conflict of a key that is a certain loss to `found`.
+pub fn each_loss(histories: &Histories, key: &str, loss: &Loss, mut found: impl FnMut(&RowConflict)) -> Result<()> {
+    let held = HeldHistory::of(histories)?;
+    let mut pass = |(one, kind): &Listed| kind.iter().filter(|kind| *kind == loss).for_each(|_| found(one));
+    shown(histories, &held, key, &histories.of(key)?)?.iter().for_each(&mut pass);
+    held.each_hidden(key, pass).map(drop)
 }
 
 /// Returns the note that a review leaves for a key; None if the key is settled.
@@ -151,17 +163,24 @@ pub fn review(histories: &Histories, held: &HeldHistory, key: &str) -> Result<Op
     let (history, mut since) =
         (histories.history(changes.clone()), histories.history_of_all(changes).contested_since());
     let (mut lost, mut overlapping, mut is_given_twice) = (0, BTreeSet::new(), false);
-    let mut count = |one: &RowConflict| {
-        if one.kind != ConflictKind::Overlap {
-            lost += 1;
-            return;
+    let mut losses = BTreeSet::new();
+    let mut count = |(one, loss): &Listed| {
+        match loss {
+            Some(loss) => _ = losses.insert(loss.clone()),
+            None if one.kind == ConflictKind::Overlap => {
+                overlapping.insert(one.column.map_or("", |property| name_of(tracked, property)).to_owned());
+                is_given_twice |= overlaps::is_given_twice(tracked, one);
+            }
+            None => return lost += 1,
         }
-        overlapping.insert(one.column.map_or("", |property| name_of(tracked, property)).to_owned());
-        is_given_twice |= overlaps::is_given_twice(tracked, one);
         since = since.into_iter().chain([one.stamp()]).min();
     };
-    shown(tracked, held, &history).iter().for_each(&mut count);
-    let has_hidden = held.each_hidden(key, count)?;
+    shown(histories, held, key, &history)?.iter().for_each(&mut count);
+    let mut has_hidden = held.each_hidden(key, count)?;
+    if held.base != histories.cut && !held.whole(key)?.repeated_across(&held.cuts).is_empty() {
+        losses.insert(Loss::AfterCut);
+        has_hidden = true;
+    }
     histories.check()?;
     if !overlapping.is_empty() && tracked.options().series.is_some() {
         if_possible(|| overlaps::raise_counters(tracked, key, &history))?;
@@ -171,6 +190,7 @@ pub fn review(histories: &Histories, held: &HeldHistory, key: &str) -> Result<Op
         lost: Some(lost),
         overlapping: Vec::from_iter(overlapping),
         is_given_twice,
+        losses,
     };
     Ok((has_hidden || since.is_some()).then_some(note))
 }

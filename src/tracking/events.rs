@@ -13,7 +13,7 @@ use crate::state::{shared, transaction};
 use crate::tracking::table::Tracked;
 use gundb_core::json::Object;
 use gundb_core::limits::KEY_BYTES_MAX;
-use gundb_core::tracked::{ACT, LATE, SEEN};
+use gundb_core::tracked::{ACT, AUTHOR, LATE, PAIRED, SEEN};
 use gundb_core::{Json, Limits, canonical_text};
 use pgrx::PgMemoryContexts;
 use pgrx::pg_sys;
@@ -102,7 +102,8 @@ impl Appender {
         }
     }
 
-    fn note(&self, event: &mut RowEvent, name: &str, value: Json) {
+    /// Adds a member to an event's meta.
+    pub fn note(&self, event: &mut RowEvent, name: &str, value: Json) {
         let mut members = match Json::parse(event.meta.as_ref().unwrap_or(&self.meta), Limits::default()) {
             Ok(Json::Object(meta)) => meta.entries().to_vec(),
             _ => Vec::new(),
@@ -119,8 +120,11 @@ impl Appender {
         }
         if shared::database()?.deferred(DeferredWork::TableRows).may_exist() {
             let stamps = catalog::late_stamps(self.part, events.iter().map(|event| event.key.as_str()))?;
-            // Events with given ids are gundb's own, which judges by events and not by rows.
-            for event in events.iter_mut().filter(|event| event.id.is_none()) {
+            // Other events with given ids are gundb's own, which judges by events and not by rows.
+            let is_of_move = |event: &RowEvent| {
+                event.meta.as_ref().is_some_and(|meta| meta.contains(PAIRED) && !meta.contains(AUTHOR))
+            };
+            for event in events.iter_mut().filter(|event| event.id.is_none() || is_of_move(event)) {
                 if let Some(stamp) = stamps.get(&event.key) {
                     self.note(event, LATE, Json::String(stamp.to_string()));
                 }

@@ -12,12 +12,13 @@ use crate::tracking::histories::{Histories, contested_parts, each_history, with_
 use crate::tracking::options::health::Findings;
 use crate::tracking::partitions::hidden;
 use crate::tracking::table::{self, Part, Tracked};
-use crate::tracking::{blank, clashes, first, followers, keys, refusal, scopes, stage};
+use crate::tracking::{blank, clashes, first, followers, keys, loss_problems, refusal, scopes, stage};
 use crate::view::build::clock_of;
 use crate::{catalog, sql_function};
 use gundb_core::SiteId;
 use gundb_core::health::{Check, Code, Finding, Problem, Status};
 use gundb_core::quantity;
+use gundb_core::tracked::Loss;
 use pgrx::pg_sys;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -69,6 +70,7 @@ fn all_problems() -> Result<Vec<Problem>> {
         all.extend(scopes::gain::health::problems(&group, &tables)?);
         all.extend(tables.iter().find(|it| it.is_divided()).map_or(Ok(None), |it| scopes::health::problems(it))?);
     }
+    all.extend(loss_problems::all(|loss| matches!(loss, Loss::ToDroppedColumn(_)))?);
     all.extend(delivery::problems()?);
     all.extend(of_options.finish()?);
     crate::tracking::schema::drift::problems(&mut all)?;

@@ -12,12 +12,12 @@ use crate::pg::scan::{self, EventScan, IndexWalk, Stored, Visibility};
 use crate::pg::{index, spi};
 use crate::state::stream::Stream;
 use crate::tracking::declarations::own_sites;
-use crate::tracking::table::Tracked;
+use crate::tracking::table::{DroppedColumn, Tracked};
 use crate::view::contexts::{Contexts, contexts};
 use crate::view::online_build::with_stream;
 use gundb_core::fold::EventPosition;
 use gundb_core::forget::{FORGOTTEN, NO_SALT};
-use gundb_core::tracked::{self, ADD, CARRIED, Change, Cut, INSERTED, UPDATED};
+use gundb_core::tracked::{self, ADD, CARRIED, Change, Cut, Departure, INSERTED, UPDATED};
 use gundb_core::view::Document;
 use gundb_core::{Hlc, Json, SiteId};
 use pgrx::pg_sys::{self, Oid};
@@ -39,6 +39,7 @@ pub struct Histories<'a> {
     pub(super) by_key: Oid,
     pub(super) at: Visibility,
     pub contexts: Contexts,
+    pub dropped: &'a [DroppedColumn],
     /// The only sites whose events count, if the table has no origin.
     only_of: Option<BTreeSet<SiteId>>,
     /// The scan of `by_key` during [`Histories::with_open_scan`].
@@ -57,7 +58,8 @@ pub fn with_histories<T>(tracked: &Tracked, at: Visibility, f: impl FnOnce(&Hist
         let only_of = tracked.declarations.origin.is_none().then(own_sites).transpose()?;
         let (contexts, open_scan) = (contexts(stream.id), Cell::new(None));
         let cut = reading(at, || catalog::cut(stream.id, CutFor::Rows))?;
-        let histories = Histories { tracked, stream, cut, relation, by_key, at, contexts, only_of, open_scan };
+        let dropped = tracked.dropped_columns()?;
+        let histories = Histories { tracked, stream, cut, relation, by_key, at, contexts, dropped, only_of, open_scan };
         let value = f(&histories)?;
         histories.check().map(|()| value)
     })
@@ -237,13 +239,23 @@ impl Histories<'_> {
     pub fn are_contested<'c>(&self, earlier: Option<EventPosition>, changes: impl Iterator<Item = &'c Change>) -> bool {
         let mut marks = Vec::from_iter(earlier);
         for change in changes.filter(|change| change.carried.is_none()) {
-            if !change.is_plain() || self.tracked.is_counter_of_stranger(change) {
+            if !change.is_plain() || self.tracked.is_counter_of_stranger(change) || self.may_be_loss(change) {
                 return true;
             }
             marks.push(change.mark);
         }
         marks.sort();
         !marks.is_sorted_by(|a, b| self.contexts.follows(a, b))
+    }
+
+    /// Returns true if a change may be a [loss](super::losses) although no other is concurrent with it.
+    fn may_be_loss(&self, change: &Change) -> bool {
+        let loses_value = |column: &DroppedColumn| {
+            column.has_missed(self.stream.id, change) && change.notable_value(&column.property, None).is_some()
+        };
+        change.departure == Some(Departure::Scope)
+            || self.cut.as_ref().is_some_and(|cut| change.mark.hlc < cut.before && !cut.covers(&change.mark))
+            || self.dropped.iter().any(loses_value)
     }
 
     /// Passes one key, or each, to `found` with its changes of all sites.

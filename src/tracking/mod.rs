@@ -36,7 +36,10 @@
 //! | `undo`, `forget` | reverts, applied to the table; orders to forget a row |
 //! | `untracked` | tables that are no longer tracked, and may have forgotten rows |
 //! | `past`, `inspect` | earlier states; checks |
-//! | `conflicts`, `overlaps`, `health` | writes that lost; transactions that overlap; other problems |
+//! | `conflicts`, `overlaps` | writes that lost; transactions that overlap |
+//! | `conflict_health`, `health` | the health checks `conflicts` and `tables` |
+//! | `losses`, `loss_problems` | the conflicts of which health warns; its words for them |
+//! | `moves` | rows that change their key, scope or partition |
 //! | `followers` | warnings and advice where a schema travels |
 //! | `check`, `mend`, `lookup` | steps of the self-check; ending its differences; rows by key and by block |
 
@@ -51,6 +54,7 @@ pub mod column;
 pub mod commit;
 mod commit_trigger;
 pub mod concerned;
+pub mod conflict_health;
 pub mod conflicts;
 mod constraints;
 mod content;
@@ -73,12 +77,15 @@ pub mod keys;
 mod ledger;
 pub mod links;
 mod lookup;
+mod loss_problems;
+mod losses;
 pub mod mend;
 pub mod merge;
 mod migration;
+pub mod moves;
 mod once;
 pub mod options;
-pub mod overlaps;
+mod overlaps;
 pub mod part;
 pub mod partitions;
 pub mod past;

@@ -15,12 +15,12 @@ use crate::pg::relation::{attribute, triggers, with_table};
 use crate::state::stream;
 use crate::tracking::column::Column;
 use crate::tracking::constraints::{self, Constraint, Kind, UniqueIndex};
-use crate::tracking::declarations::{Choices, Declarations};
+use crate::tracking::declarations::{Choices, Declarations, own_sites};
 use crate::tracking::key::key_places;
 use gundb_core::tracked::numbering::{Range, counter_property};
 use gundb_core::tracked::options::{Quiet, TableOptions, listed};
-use gundb_core::tracked::{ADD, FirstValues, Layout, UniqueConstraint, tied_groups};
-use gundb_core::{Json, SiteId};
+use gundb_core::tracked::{ADD, Change, FirstValues, Layout, UniqueConstraint, tied_groups};
+use gundb_core::{Clock, Json, SiteId, StreamId};
 use pgrx::pg_sys::{self, Oid};
 use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -89,6 +89,23 @@ pub struct Description {
     pub open_scopes: RefCell<BTreeMap<Part, (Instant, u32)>>,
     /// The own streams of the tables that have their scopes from this one, read when first needed.
     pub children: OnceCell<Vec<String>>,
+    /// Read when first needed.
+    dropped: OnceCell<Vec<DroppedColumn>>,
+}
+
+/// A column that this site has had.
+pub struct DroppedColumn {
+    pub property: String,
+    /// The events of other sites that it held when it dropped the column.
+    seen: Clock,
+    own: BTreeSet<SiteId>,
+}
+
+impl DroppedColumn {
+    /// Returns true if an event of a stream had not arrived when the column was dropped.
+    pub fn has_missed(&self, stream: StreamId, change: &Change) -> bool {
+        !self.own.contains(&change.mark.site) && !self.seen.covers(&change.mark.dot(stream))
+    }
 }
 
 pub struct HiddenRange {
@@ -122,7 +139,7 @@ impl Description {
     }
 
     /// Returns true if a site without the table, such as an edge node, has written the counter of site 0.
-    pub fn is_counter_of_stranger(&self, change: &gundb_core::tracked::Change) -> bool {
+    pub fn is_counter_of_stranger(&self, change: &Change) -> bool {
         let (Some(series), Some(write)) = (&self.options().series, change.write()) else { return false };
         write.values.iter().any(|(property, _)| series.contains(property))
             && self.declarations.lineage.origin_of(&change.mark.site).is_none()
@@ -171,6 +188,20 @@ impl Description {
     /// Returns the properties of the columns that were dropped.
     pub fn dropped_properties(&self) -> impl Iterator<Item = &String> {
         self.arguments[1..].chunks_exact(2).filter(|pair| pair[0].is_empty()).map(|pair| &pair[1])
+    }
+
+    /// Returns the columns that this site has had, and has dropped.
+    pub fn dropped_columns(&self) -> Result<&[DroppedColumn]> {
+        if let Some(known) = self.dropped.get() {
+            return Ok(known);
+        }
+        let mut all = Vec::new();
+        for property in self.dropped_properties() {
+            if let Some(seen) = catalog::seen_when_dropped(&self.stream, property)? {
+                all.push(DroppedColumn { property: property.clone(), seen, own: own_sites()? });
+            }
+        }
+        Ok(self.dropped.get_or_init(|| all))
     }
 
     /// Returns the table as other sites are told of it.
@@ -478,6 +509,7 @@ pub unsafe fn describe(
         hidden: OnceCell::new(),
         open_scopes: RefCell::default(),
         children: OnceCell::new(),
+        dropped: OnceCell::new(),
     };
     mark_stale(&mut tracked).map(|()| Tracked { description: Rc::new(tracked), part: Part::Whole })
 }

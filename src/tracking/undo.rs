@@ -17,7 +17,10 @@ use crate::tracking::column::Column;
 use crate::tracking::content::Content;
 use crate::tracking::content::Row;
 use crate::tracking::conversion::session_text;
+use crate::tracking::forget::values_of_key;
 use crate::tracking::histories::{Histories, with_histories};
+use crate::tracking::moves::revert::{self, Halves};
+use crate::tracking::moves::trail::Place;
 use crate::tracking::part;
 use crate::tracking::scopes::gain::old_stream;
 use crate::tracking::scopes::streams;
@@ -54,14 +57,71 @@ pub fn reverting<T>(stream: &Stream, f: impl FnOnce() -> Result<T>) -> Result<T>
     appending(stream.table, f)
 }
 
-/// Writes the rows of these keys as their events give them, if the stream is that of a tracked table.
-pub fn apply(stream: &Stream, keys: BTreeSet<String>) -> Result<()> {
-    let mut parts = Vec::new();
-    for (table, keys) in part::by_table(&stream.name, keys)? {
-        parts.extend(part::find(table, &stream.name)?.map(|part| (part, keys)));
+/// Returns what moves add to a revert of the events of a stream with these ids and keys.
+pub fn other_halves(stream: &str, targets: BTreeMap<Uuid, String>) -> Result<Halves> {
+    write_all()?;
+    refuse_merged(stream, &targets)?;
+    revert::complete(stream, &targets)
+}
+
+/// Raises an error if a revert would leave its event's change of a CRDT value, since a later event has it too.
+fn refuse_merged(stream: &str, targets: &BTreeMap<Uuid, String>) -> Result<()> {
+    for (table, keys) in part::by_table(stream, targets.values().cloned())? {
+        let Some(part) = part::find(table, stream)?.filter(|part| !part.crdts.is_empty()) else { continue };
+        with_histories(&part, Visibility::Latest, |histories| {
+            for key in &keys {
+                if let Some(property) = histories.of(key)?.merged_into_later(|id| targets.contains_key(id)) {
+                    let name = part.column(property).map_or(property, |column| &column.name);
+                    let message = format!("cannot revert a change of column \"{name}\" in row \"{}\"", part.shown(key));
+                    return Err(Error::new(state::WRONG_STATE, message)
+                        .detail("The column has a CRDT type, and a later value includes the change.")
+                        .hint("Make the opposite change by an UPDATE.")
+                        .into());
+                }
+            }
+            Ok(())
+        })?;
     }
-    let steps = if parts.len() > 1 { in_order(parts)? } else { parts };
-    steps.into_iter().try_for_each(|(part, keys)| apply_to(part, stream, keys))
+    Ok(())
+}
+
+/// Writes the rows of some keys of each stream as their events give them, if it is that of a tracked table. The keys
+/// that moved rows are `leaving` come first.
+pub fn apply(keys: Vec<(&Stream, BTreeSet<String>)>, leaving: &BTreeMap<String, BTreeSet<String>>) -> Result<()> {
+    for are_leaving in [true, false] {
+        for (stream, keys) in &keys {
+            let is_leaving = |key: &String| leaving.get(&stream.name).is_some_and(|all| all.contains(key));
+            let keys = keys.iter().filter(|key| is_leaving(key) == are_leaving).cloned();
+            let mut parts = Vec::new();
+            for (table, keys) in part::by_table(&stream.name, keys)? {
+                parts.extend(part::find(table, &stream.name)?.map(|part| (part, keys)));
+            }
+            for (part, keys) in if parts.len() > 1 { in_order(parts)? } else { parts } {
+                keys.iter().filter(|_| are_leaving).try_for_each(|key| refuse_children(&part, key))?;
+                apply_to(part, stream, keys)?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Raises an error if rows refer to one that is about to leave its place. A cascade would delete them for good.
+fn refuse_children(part: &Tracked, key: &str) -> Result<()> {
+    let foreign_keys = catalog::foreign_keys_to(part.table)?;
+    if foreign_keys.is_empty() || with_histories(part, Visibility::Latest, |all| Ok(all.of(key)?.row().is_some()))? {
+        return Ok(());
+    }
+    spi::with_latest_snapshot(|| {
+        let (label, columns) = (catalog::rows_label(part.table)?, catalog::naming_columns(part.table)?);
+        let row = Vec::from_iter(catalog::values_of_row(&label, &columns, &values_of_key(part, key)?)?);
+        for foreign_key in &foreign_keys {
+            if !spi::as_table_owner(foreign_key.child, || foreign_key.referred(&row))?.is_empty() {
+                let detail = format!("Rows of {} refer to it.", catalog::quoted_table(foreign_key.child)?);
+                return Err(revert::refusal(&Place { part: part.clone(), key: key.to_owned() }, &detail)?);
+            }
+        }
+        Ok(())
+    })
 }
 
 /// Puts the rows of a scope's tables in an order that foreign keys allow: parents come first, and go last.

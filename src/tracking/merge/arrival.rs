@@ -14,7 +14,7 @@ use crate::tracking::merge::informed::Informed;
 use crate::tracking::merge::job::Job;
 use crate::tracking::merge::queue::Queue;
 use crate::tracking::merge::row::{Arrived, Lack};
-use crate::tracking::merge::{late, slips};
+use crate::tracking::merge::{late, own_values, slips};
 use crate::tracking::part;
 use crate::tracking::{blank, table};
 use gundb_core::tracked::CARRIED;
@@ -153,5 +153,9 @@ pub fn mark_late(stream: &str, events: &[Event]) -> Result<()> {
 /// Runs at the end of a delivery, with a table for each part that it has written. A move between them is one commit.
 pub fn finish_moves(mut tables: Vec<pg_sys::Oid>) -> Result<()> {
     tables.sort_by_key(|table| table.to_u32());
-    tables.chunk_by(PartialEq::eq).filter(|parts| parts.len() > 1).try_for_each(|parts| late::retry_displaced(parts[0]))
+    tables
+        .chunk_by(PartialEq::eq)
+        .filter(|parts| parts.len() > 1)
+        .try_for_each(|parts| late::retry_displaced(parts[0]))?;
+    own_values::restore()
 }

@@ -3,7 +3,7 @@
 //! A batch counts as a whole, so that rows can swap unique values.
 
 use crate::catalog::{self, Lateness};
-use crate::error::{Error, Result, internal, state};
+use crate::error::{Result, internal, state};
 use crate::pg::advisory;
 use crate::pg::attempt::{AttemptError, LockTimeout, attempt};
 use crate::pg::scan::Visibility;
@@ -17,6 +17,7 @@ use crate::tracking::merge::job::Job;
 use crate::tracking::merge::made_up;
 use crate::tracking::merge::queue::{self, Blocker, Obstacle, Queue};
 use crate::tracking::merge::row::{self, Lack, Outcome};
+use crate::tracking::merge::swap::{self, Unindexed};
 use crate::tracking::merge::target::Triggers;
 use crate::tracking::merge::writer::{Found, Writer, with_writer};
 use crate::tracking::part;
@@ -247,25 +248,26 @@ impl<'a> Batch<'a> {
         if self.jobs.len() >= ROWS_AT_ONCE { self.flush() } else { Ok(()) }
     }
 
-    /// Writes the remaining rows. Returns the keys of those that are late because of unique values.
-    pub fn finish(self) -> Result<BTreeSet<String>> {
+    /// Writes the remaining rows. Returns those that are late because of unique values, with the rows that have these.
+    pub fn finish(self) -> Result<BTreeMap<String, Vec<Holder>>> {
         let keys = self.write_remaining()?;
         are_written().map(|()| keys)
     }
 
-    fn write_remaining(mut self) -> Result<BTreeSet<String>> {
+    fn write_remaining(mut self) -> Result<BTreeMap<String, Vec<Holder>>> {
         self.flush()?;
         // The holders may have let go meanwhile.
         let moving = self.blocked.keys().cloned().collect();
         core::mem::take(&mut self.blocked).into_values().try_for_each(|(job, _)| self.add(job))?;
         self.flush()?;
         self.swap(&moving)?;
-        let keys = self.blocked.keys().cloned().collect();
-        for (job, holders) in core::mem::take(&mut self.blocked).into_values() {
+        let mut keys = BTreeMap::new();
+        for (blocked, (job, holders)) in core::mem::take(&mut self.blocked) {
             let Some(Holder { constraint, key, .. }) = holders.first() else { continue };
             let name = &self.histories.tracked.constraints[*constraint].name;
             let reason = format!("it clashes with row \"{key}\" in constraint \"{name}\"");
             self.put_off(job, AttemptError::new(state::UNIQUE, reason))?;
+            keys.insert(blocked, holders);
         }
         self.file()?;
         made_up::append(self.histories, &self.made_up.unwrap_or_default())?;
@@ -417,48 +419,18 @@ impl<'a> Batch<'a> {
         Ok(())
     }
 
-    /// Writes the rows that wait only for rows that are `moving` themselves: first all rows, then their index entries.
+    /// Writes the rows that wait only for rows that are `moving` themselves.
     fn swap(&mut self, moving: &BTreeSet<String>) -> Result<()> {
-        let mut waiters = BTreeMap::<&str, Vec<&str>>::new();
-        for (key, (_, holders)) in &self.blocked {
-            holders.iter().for_each(|holder| waiters.entry(&holder.key).or_default().push(key));
-        }
-        let mut keys = self.blocked.keys().cloned().collect::<BTreeSet<_>>();
-        let mut staying = waiters.keys().copied().filter(|holder| !moving.contains(*holder)).collect::<Vec<_>>();
-        while let Some(holder) = staying.pop() {
-            staying.extend(waiters.remove(holder).into_iter().flatten().filter(|key| keys.remove(*key)));
-        }
+        let keys = swap::candidates(self.blocked.iter().map(|(key, (_, holders))| (key, holders)), moving);
         if keys.is_empty() {
             return Ok(());
         }
-        let clash = || Error::new(state::REFUSED_ROW, "the rows clash");
         let swapped = self.writing(|writer| {
-            let write = |key: &String| {
-                writer.for_row(|writer| {
-                    let key_row = writer.key_row(key)?;
-                    if writer.find(&key_row)? == Found::Foreign {
-                        return Err(clash().into());
-                    }
-                    let wanted = row::wanted(writer, self.histories, key, &key_row, Lack::Anything)?;
-                    let row = wanted.row.ok_or_else(clash)?;
-                    writer.stage(&row)?;
-                    Ok((writer.write_unindexed(&row)?, wanted.apart))
-                })
-            };
-            let written = keys.iter().map(write).collect::<Result<Vec<_>>>()?;
-            for (key, (place, _)) in keys.iter().zip(&written) {
-                writer.for_row(|writer| {
-                    writer.key_row(key)?;
-                    writer.recall(*place)?;
-                    writer.stage(&writer.old.clone().ok_or_else(clash)?)?;
-                    let holders = writer.holders(writer.tracked.unique_constraints())?;
-                    if holders.is_empty() { writer.index() } else { Err(clash().into()) }
-                })?;
-            }
-            Ok(written)
+            let rows = swap::write(writer, self.histories, &keys)?;
+            swap::index(writer, &rows).map(|()| rows)
         })?;
-        for (key, (_, apart)) in keys.iter().zip(swapped.unwrap_or_default()) {
-            if let Some((job, _)) = self.blocked.remove(key) {
+        for Unindexed { key, apart, .. } in swapped.unwrap_or_default() {
+            if let Some((job, _)) = self.blocked.remove(&key) {
                 self.note(job, Outcome::Written { is_long: false, apart, is_contested: true, is_made_up: false })?;
             }
         }

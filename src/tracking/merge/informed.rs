@@ -80,12 +80,17 @@ impl Informed {
         let is_bare = jsonb::is_empty_object(event.meta)
             || jsonb::members_where(event.meta, |name| name != ACT).is_some_and(|others| others.is_empty());
         let is_plain = event.kind == UPDATED && event.salt != NO_SALT && is_bare;
-        if !is_plain || *self.has_several.get(&self.hasher.hash_one(event.key?))? {
+        if !is_plain
+            || histories.cut.as_ref().is_some_and(|cut| event.mark.hlc < cut.before)
+            || *self.has_several.get(&self.hasher.hash_one(event.key?))?
+        {
             return None;
         }
         let Action::Update(write) = change(event).action else { return None };
         let merges = |column: &String| {
-            histories.tracked.crdts.contains(column) || histories.tracked.ever_summed.contains(column)
+            histories.tracked.crdts.contains(column)
+                || histories.tracked.ever_summed.contains(column)
+                || histories.dropped.iter().any(|dropped| dropped.property == *column)
         };
         (write.amounts.is_empty() && !write.values.iter().any(|(column, _)| merges(column))).then_some(write.values)
     }

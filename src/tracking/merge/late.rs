@@ -2,21 +2,24 @@
 
 use crate::catalog;
 use crate::error::Result;
+use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::partition;
 use crate::pg::scan::Visibility;
 use crate::pg::{advisory, spi};
 use crate::state::deferred::DeferredWork;
 use crate::state::shared;
-use crate::tracking::histories::{each_history, with_histories};
+use crate::tracking::histories::{Histories, with_histories};
 use crate::tracking::merge::batch::{self, Batch};
-use crate::tracking::merge::clash;
 use crate::tracking::merge::job::Job;
 use crate::tracking::merge::queue::{self, Queue};
 use crate::tracking::merge::row::Lack;
+use crate::tracking::merge::target::Triggers;
+use crate::tracking::merge::writer::with_writer;
+use crate::tracking::merge::{clash, own_values, swap};
 use crate::tracking::table::{self, Tracked};
 use gundb_core::StreamId;
 use pgrx::pg_sys::{self, Oid};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum rounds in one transaction. A row that gives way may clash with its earlier value, which takes another.
 const ROUNDS_MAX: usize = 32;
@@ -29,12 +32,13 @@ pub fn retry_due(table: Oid) -> Result<()> {
     let Some(tracked) = table::find(table)? else { return catalog::delete_late_rows(Some(table)) };
     let origin = tracked.declarations.origin;
     let is_apart = origin.is_none() || tracked.declarations.origins().any(|other| Some(other) != origin);
+    let mut due = Vec::new();
     for part in late_parts(&tracked)? {
         if partition::try_lock(part.stream_table()?, pg_sys::RowExclusiveLock) {
-            write(&part, catalog::due_row_keys(part.id(), is_apart)?)?;
+            due.push((catalog::due_row_keys(part.id(), is_apart)?, part));
         }
     }
-    Ok(())
+    write_parts(&due)
 }
 
 /// Tries the rows again that have met those of another scope, so that a move is whole when its delivery commits.
@@ -43,11 +47,57 @@ pub fn retry_displaced(table: Oid) -> Result<()> {
         return Ok(());
     }
     let Some(tracked) = table::find(table)? else { return Ok(()) };
-    each_history(&late_parts(&tracked)?, Visibility::Latest, |histories| {
-        let (mut batch, keys) = (Batch::new(histories), catalog::due_row_keys(histories.tracked.id(), true)?);
-        keys.into_iter().try_for_each(|key| batch.add(Job::new(key, Lack::Listed)))?;
-        batch.finish().map(drop)
-    })
+    let due = late_parts(&tracked)?.into_iter().map(|part| Ok((catalog::due_row_keys(part.id(), true)?, part)));
+    across_parts(&due.collect::<Result<Vec<_>>>()?)
+}
+
+/// Tries late rows of several parts, which may wait for each other's keys and unique values. Settles no clash.
+fn across_parts(parts: &[(Vec<String>, Tracked)]) -> Result<()> {
+    let try_keys = |part: &Tracked, keys: Vec<String>| {
+        with_histories(part, Visibility::Latest, |histories| {
+            if histories.is_incomplete()? {
+                return Ok(BTreeMap::new());
+            }
+            let mut batch = Batch::new(histories);
+            keys.into_iter().try_for_each(|key| batch.add(Job::new(key, Lack::Listed)))?;
+            batch.finish()
+        })
+    };
+    let blocked = parts.iter().map(|(keys, part)| Ok((part, try_keys(part, keys.clone())?)));
+    let mut blocked = blocked.collect::<Result<Vec<_>>>()?;
+    blocked.retain(|(_, rows)| !rows.is_empty());
+    if blocked.len() < 2 {
+        return Ok(());
+    }
+    let moving = blocked.iter().flat_map(|(_, rows)| rows.keys().cloned()).collect();
+    let keys = swap::candidates(blocked.iter().flat_map(|(_, rows)| rows), &moving);
+    let swap = || {
+        let mut written = Vec::new();
+        for (part, rows) in &blocked {
+            let own = rows.keys().filter(|key| keys.contains(*key));
+            let write = |histories: &Histories| {
+                with_writer(part, Triggers::Replica, |writer| swap::write(writer, histories, own))
+            };
+            written.push((part, with_histories(part, Visibility::Latest, write)?));
+        }
+        written
+            .iter()
+            .try_for_each(|(part, rows)| with_writer(part, Triggers::Replica, |writer| swap::index(writer, rows)))
+    };
+    if keys.is_empty() || attempt(LockTimeout::Short, swap)?.is_err() {
+        return Ok(());
+    }
+    // That ends their entries among the late rows.
+    blocked.iter().try_for_each(|(part, rows)| try_keys(part, rows.keys().cloned().collect()).map(drop))
+}
+
+/// Tries these late rows, and settles their clashes.
+fn write_parts(parts: &[(Vec<String>, Tracked)]) -> Result<()> {
+    if parts.iter().filter(|(keys, _)| !keys.is_empty()).count() > 1 {
+        across_parts(parts)?;
+    }
+    parts.iter().try_for_each(|(keys, part)| write(part, keys))?;
+    own_values::restore()
 }
 
 fn late_parts(tracked: &Tracked) -> Result<Vec<Tracked>> {
@@ -69,15 +119,16 @@ pub fn retry(table: Oid) -> Result<usize> {
     advisory::lock_rows(table, pg_sys::ExclusiveLock)?;
     let Some(tracked) = table::find(table)? else { return Ok(0) };
     let before = late(table.into())?.len();
-    late_parts(&tracked)?.iter().try_for_each(|part| write(part, late(part.id())?))?;
+    let parts = late_parts(&tracked)?.into_iter().map(|part| Ok((late(part.id())?, part)));
+    write_parts(&parts.collect::<Result<Vec<_>>>()?)?;
     Ok(before.saturating_sub(late(table.into())?.len()))
 }
 
-fn write(tracked: &Tracked, keys: Vec<String>) -> Result<()> {
+fn write(tracked: &Tracked, keys: &[String]) -> Result<()> {
     if keys.is_empty() {
         return Ok(());
     }
-    queue::write_tables(&mut [(tracked.table, &keys)], keys.len() as u64, |queue, _, keys| {
+    queue::write_tables(&mut [(tracked.table, keys)], keys.len() as u64, |queue, _, keys| {
         write_in(queue, tracked, keys)
     })
 }
@@ -92,7 +143,7 @@ fn write_in(queue: &Queue, tracked: &Tracked, keys: &[String]) -> Result<()> {
             let mut batch = Batch::appending(histories).queueing(queue)?;
             let lack = if round == 1 { Lack::Listed } else { Lack::Anything };
             keys.into_iter().try_for_each(|key| batch.add(Job::new(key, lack)))?;
-            keys = batch.finish()?;
+            keys = batch.finish()?.into_keys().collect();
             if keys.is_empty() || round == ROUNDS_MAX {
                 break;
             }

@@ -11,7 +11,8 @@
 //! | `slips` | events of devices that the table ignores |
 //! | `queue` | waits for locked rows and tables |
 //! | `late` | further attempts at late rows |
-//! | `batch` | many rows: refusals, and rows that wait for each other's unique values |
+//! | `batch`, `swap` | many rows, and their refusals; rows that wait for each other's unique values |
+//! | `own_values` | excluded columns of rows that move |
 //! | `job`, `row` | the events that one row lacks; its new values |
 //! | `clash`, `numbers` | events that settle clashes; free numbers for them |
 //! | `made_up` | events for values that only this site's defaults have given |
@@ -29,9 +30,11 @@ mod job;
 mod late;
 mod made_up;
 mod numbers;
+mod own_values;
 mod queue;
 mod row;
 mod slips;
+mod swap;
 mod target;
 mod writer;
 

@@ -5,6 +5,7 @@ use crate::tracking::content::{Row, is_same};
 use crate::tracking::histories::{Histories, History, RawChange};
 use crate::tracking::merge::holders::Holder;
 use crate::tracking::merge::informed::Informed;
+use crate::tracking::merge::own_values;
 use crate::tracking::merge::writer::{Found, Writer};
 use crate::tracking::options::interleaved;
 use crate::tracking::partitions::placement::Placement;
@@ -135,7 +136,10 @@ pub fn write(
     }
     let Some(row) = row else {
         return match found {
-            Found::Row if writer.lock_fully()? => writer.delete().map(|()| written),
+            Found::Row if writer.lock_fully()? => {
+                writer.old.iter().try_for_each(|old| own_values::keep(histories, key, old))?;
+                writer.delete().map(|()| written)
+            }
             Found::Nothing if writer.find(&key_row)? == Found::Nothing => Ok(written),
             // A scan can miss a row whose update commits meanwhile, hence the second look.
             _ => Ok(Outcome::Busy),

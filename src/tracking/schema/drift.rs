@@ -6,15 +6,12 @@
 
 use crate::catalog::{self, quote_literal};
 use crate::error::Result;
-use crate::pg::scan::Visibility;
 use crate::replication::link_configuration;
 use crate::state::stream;
 use crate::tracking::declarations::{Declarations, own_sites, stream_for};
 use crate::tracking::followers::advice_or;
 use crate::tracking::schema::rules::Rules;
 use crate::tracking::table::{self, Tracked};
-use crate::view::build::clock_of;
-use crate::view::online_build::with_stream;
 use gundb_core::health::{Code, Problem};
 use gundb_core::tracked::schema::table_of_stream;
 use pgrx::pg_sys::{self, Oid};
@@ -46,7 +43,6 @@ pub fn problems(found: &mut Vec<Problem>) -> Result<()> {
             && let Some(tracked) = table::find(table)?
         {
             missing_columns(&tracked, found)?;
-            writes_to_dropped_columns(&tracked, found)?;
         }
     }
     Ok(())
@@ -162,29 +158,6 @@ fn missing_columns(tracked: &Tracked, found: &mut Vec<Problem>) -> Result<()> {
                 Problem::warning(Code::ColumnMissing, message).about(label).figure("columns", names.len() as u64);
             found.push(problem.advise(advice_or("Run the missing migration here; the values then appear.")?));
             break;
-        }
-    }
-    Ok(())
-}
-
-/// Adds values that arrived for a column after it was dropped here, from sites that still have it.
-fn writes_to_dropped_columns(tracked: &Tracked, found: &mut Vec<Problem>) -> Result<()> {
-    for property in tracked.dropped_properties() {
-        for (site, layout) in tracked.declarations.layouts_of_others(tracked.declarations.origin)? {
-            let Some((name, _)) = layout.columns.iter().find(|(_, other)| *other == property) else { continue };
-            let Some(seen) = catalog::seen_when_dropped(&tracked.stream, property)? else { break };
-            let has_written = |part: &Tracked| {
-                let (history, prefix) = (part.stream_table()?, part.with_prefix(String::new()));
-                let held = with_stream(history, |_, stream| clock_of(stream, Visibility::Snapshot))?.of_site(site);
-                Result::Ok(!held.is_empty() && catalog::has_written(history, &prefix, &site, property, &held, &seen)?)
-            };
-            if tracked.parts()?.iter().try_fold(false, |has, part| Result::Ok(has || has_written(part)?))? {
-                let (label, site) = (catalog::quoted_table(tracked.table)?, catalog::name_of_site(&site)?);
-                let message =
-                    format!("Column \"{name}\" of {label} was dropped here, but {site} has written to it since.");
-                let remedy = format!("At {site}, carry these values over if they matter, and drop the column too.");
-                found.push(Problem::warning(Code::DroppedColumnWritten, message).about(label).advise(remedy));
-            }
         }
     }
     Ok(())

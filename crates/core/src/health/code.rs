@@ -112,6 +112,7 @@ codes! {
     ScopesTooMany = "scopes_too_many", "There are more scopes than gundb is planned for";
     OldStreamHeld = "old_stream_held", "A table has gained scopes, but its old stream is still in use";
     ScopesBypassed = "scopes_bypassed", "A site writes a table without its scopes";
+    SiteOutdated = "site_outdated", "A site runs a version that does not protect moves";
     ColumnMissing = "column_missing", "A table lacks columns that another site has";
     ColumnSwapped = "column_swapped", "A name stands for different columns at two sites";
     ColumnReplaced = "column_replaced", "A column was replaced at another site";
@@ -122,6 +123,7 @@ codes! {
     SequenceOwner = "sequence_owner", "A sequence has another owner than its table";
     SequenceEmpty = "sequence_empty", "A sequence has no keys";
     Orphans = "orphans", "A foreign key is broken";
+    OrphansUnsearched = "orphans_unsearched", "A table has not been searched for orphans";
     ClashesUnsearched = "clashes_unsearched", "A table has not been searched for clashes";
     ClashDeletedRows = "clash_deleted_rows", "Clashes of unique values have deleted rows";
     ClashChangedRows = "clash_changed_rows", "Clashes of unique values have changed rows";
@@ -143,6 +145,10 @@ codes! {
     // Conflicts that an application must know of.
     Overlaps = "overlaps", "Transactions of two sites have overlapped";
     KeyGivenTwice = "key_given_twice", "A key was given to two rows";
+    NumberLost = "number_lost", "A write of a number was lost, and may have been an addition";
+    WriteLostToMove = "write_lost_to_move", "A write was lost because its row had moved";
+    MoveIncomplete = "move_incomplete", "A row has left its scope, and is in no other";
+    WriteAfterCut = "write_after_cut", "A write has come after its history was closed";
     OverlapsUncounted = "overlaps_uncounted", "Tables have not been searched for overlaps yet";
     RuleBroken = "rule_broken", "Rows break a declared rule";
     RuleUnchecked = "rule_unchecked", "A declared rule could not be checked";
@@ -195,14 +201,7 @@ impl Code {
     /// Returns true if the code only says that there is no evidence, where none is to be expected. Nobody needs to act,
     /// so the check stays OK, but it is not shown as passed.
     pub fn awaits_evidence(self) -> bool {
-        matches!(
-            self,
-            Code::OnStandby
-                | Code::DiskUnmeasured
-                | Code::PeerTimeUnknown
-                | Code::SelfCheckPending
-                | Code::OverlapsUncounted
-        )
+        matches!(self, Code::OnStandby | Code::DiskUnmeasured | Code::PeerTimeUnknown | Code::SelfCheckPending)
     }
 
     /// Returns true if the trouble is that of another site, or of the link to it.

@@ -5,8 +5,9 @@
 use uuid::Uuid;
 
 use super::cut::Carried;
+use super::moves::Departure;
 use super::row::number;
-use super::{ACT, ADD, AUTHOR, CARRIED, CLASH, CLOSES, DELETED, INSERTED, LATE, MOVED, SEEN, UPDATED, WAS, YIELDED};
+use super::{ACT, ADD, AUTHOR, CARRIED, CLASH, CLOSES, DELETED, INSERTED, LATE, PAIRED, SEEN, UPDATED, WAS, YIELDED};
 use crate::clock::Clock;
 use crate::decimal::Decimal;
 use crate::fold::{Causality, EventPosition, REVERTED};
@@ -34,8 +35,10 @@ pub struct Change {
     pub(super) was: Option<String>,
     /// True if the event closes the conflicts that its author had seen.
     pub(super) closes: bool,
-    /// True for a delete whose row goes on in another scope.
-    pub(super) is_move: bool,
+    /// Set in a delete whose row goes on elsewhere.
+    pub departure: Option<Departure>,
+    /// True for the delete or insert of a move, if [its id leads to the other](super::other_half).
+    pub is_paired: bool,
     /// The site that wrote the event, or its original.
     pub(super) author: SiteId,
     /// Positions of later events with the same id.
@@ -115,9 +118,25 @@ impl Change {
             _ => carried.as_ref().and_then(|carried| carried.was.clone()),
         };
         let is_marked = member(ACT).is_some_and(|json| *json == Json::Bool(true));
-        let is_move = action == Action::Delete && member(MOVED).is_some();
+        let departure = meta.filter(|_| action == Action::Delete).and_then(Departure::read);
+        let is_paired = meta.is_some() && [INSERTED, DELETED].contains(&kind) && member(PAIRED).is_some();
         let (author, others) = (member(AUTHOR).and_then(|json| text(&json)?.parse().ok()).unwrap_or(mark.site), vec![]);
-        Change { id, mark, action, clash, carried, is_marked, was, closes, is_move, author, others, late_since, seen }
+        Change {
+            id,
+            mark,
+            action,
+            clash,
+            carried,
+            is_marked,
+            was,
+            closes,
+            departure,
+            is_paired,
+            author,
+            others,
+            late_since,
+            seen,
+        }
     }
 
     /// Returns the values of an insert or update.
@@ -144,6 +163,11 @@ impl Change {
     /// Returns the stamp from which on the author's row lacked the events of other sites, if it was late.
     pub fn late_since(&self) -> Option<Hlc> {
         self.late_since
+    }
+
+    /// Returns true if the change closes the conflicts that its author had seen.
+    pub fn closes(&self) -> bool {
+        self.closes
     }
 
     /// Returns true if the change can only be in conflict with a concurrent one, and closes no conflict.

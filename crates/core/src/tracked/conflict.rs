@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use super::change::{Action, Change};
 use super::history::History;
+use super::moves::Departure;
 use super::row::{Cell, Fold, number};
 use crate::decimal::Decimal;
 use crate::fold::Causality;
@@ -45,6 +46,8 @@ pub enum ConflictKind {
     Repeated,
     /// One server would have made one of the two transactions wait, and then see the other.
     Overlap,
+    /// The write has values of a column that this site had dropped.
+    Dropped,
 }
 
 impl ConflictKind {
@@ -58,6 +61,7 @@ impl ConflictKind {
             ConflictKind::Twice => "twice",
             ConflictKind::Repeated => "repeated",
             ConflictKind::Overlap => "overlap",
+            ConflictKind::Dropped => "dropped",
         }
     }
 }
@@ -80,7 +84,11 @@ impl<'c, C: Causality> History<'c, C> {
     }
 
     /// Returns those of the conflicts that nobody has closed.
-    fn unclosed<'a>(&self, fold: &Fold<'_, 'c, C>, mut conflicts: Vec<RowConflict<'a>>) -> Vec<RowConflict<'a>> {
+    pub(super) fn unclosed<'a>(
+        &self,
+        fold: &Fold<'_, 'c, C>,
+        mut conflicts: Vec<RowConflict<'a>>,
+    ) -> Vec<RowConflict<'a>> {
         for closing in self.changes.iter().filter(|change| change.closes && !fold.is_reverted(change)) {
             // A repetition of a settlement may have had another number, so the event that counts must have been seen.
             let has_seen = |change: &Change| closing.has_seen_at(&change.mark, self.causality);
@@ -154,12 +162,22 @@ impl<'c, C: Causality> History<'c, C> {
     fn changes_number<'a>(&'a self, fold: &Fold<'a, 'c, C>, column: &'a str, cell: &Cell<'a>) -> bool {
         let update = cell.change;
         let (Action::Update(_), Some(after)) = (&update.action, number(&cell.value())) else { return false };
-        let known = self.changes.iter().rev().filter(|change| change.mark < update.mark && fold.counts(change));
-        let before = known
+        self.number_before(fold, column, update).is_some_and(|before| before != after)
+    }
+
+    /// Returns the number that a column had for the author of an update, if that is known.
+    pub(super) fn number_before<'a>(
+        &'a self,
+        fold: &Fold<'a, 'c, C>,
+        column: &'a str,
+        update: &Change,
+    ) -> Option<Decimal> {
+        let earlier = self.changes.split_at(self.changes.partition_point(|change| change.mark < update.mark)).0;
+        let before = (earlier.iter().rev().filter(|change| fold.counts(change)))
             .filter_map(|change| fold.cell(change, column, change.write()?.value(column)?))
             .find(|earlier| update.knew_of(earlier.change, self.causality));
-        let before = before.map(|earlier| earlier.value()).or(self.first.get(column).map(Cow::Borrowed));
-        before.and_then(|before| number(&before)).is_some_and(|before| before != after)
+        let before = before.map(|earlier| earlier.value()).or(self.first.get(column).map(Cow::Borrowed))?;
+        number(&before)
     }
 
     /// Returns the amounts with which earlier living inserts have begun a sum that the last one has begun too.
@@ -213,11 +231,15 @@ impl<'c, C: Causality> History<'c, C> {
             let delete = unknown.find(|delete| lives.iter().any(|insert| delete.has_seen(insert, self.causality)))?;
             Some(RowConflict::of_whole(ConflictKind::Deleted, delete, write))
         };
-        let moves = Vec::from_iter(deletes.iter().filter(|delete| delete.is_move));
+        let moves = Vec::from_iter(deletes.iter().filter(|delete| delete.departure.is_some()));
         let missed = |delete: &&'a Change| {
             let knew = |a: &Change, b| a.knew_of(b, self.causality);
-            let moved = moves.iter().find(|moved| !delete.is_move && !knew(moved, delete) && !knew(delete, moved))?;
-            let [winner_value, other_value] = ["moved to another scope", "deleted"].map(|it| Json::String(it.into()));
+            let moved = moves
+                .iter()
+                .find(|moved| delete.departure.is_none() && !knew(moved, delete) && !knew(delete, moved))?;
+            let how =
+                if moved.departure == Some(Departure::Scope) { "moved to another scope" } else { "got another key" };
+            let [winner_value, other_value] = [how, "deleted"].map(|it| Json::String(it.into()));
             let conflict = RowConflict::of_whole(ConflictKind::Deleted, moved, delete);
             Some(RowConflict { winner_value, other_value, ..conflict })
         };

@@ -157,6 +157,20 @@ impl<'c, C: Causality> History<'c, C> {
         std::iter::successors(Some(change.id), next).last().unwrap_or(change.id)
     }
 
+    /// Returns a column with a CRDT type whose change in one of the `reverted` updates a later update has merged in.
+    pub fn merged_into_later(&self, reverted: impl Fn(&Uuid) -> bool) -> Option<&'c str> {
+        let fold = self.fold();
+        let is_merged = |column: &&String| {
+            let writes =
+                |one: &&Change| fold.counts(one) && one.write().is_some_and(|write| write.value(column).is_some());
+            let (going, staying): (Vec<_>, Vec<_>) =
+                self.changes.iter().filter(writes).partition(|one| reverted(&one.id));
+            let mut updates = going.iter().filter(|one| matches!(one.action, Action::Update(_)));
+            updates.any(|update| staying.iter().any(|later| later.has_seen(update, self.causality)))
+        };
+        self.crdts.iter().find(is_merged).map(String::as_str)
+    }
+
     /// Returns true if a change has this id.
     pub fn holds(&self, id: &Uuid) -> bool {
         self.changes.iter().any(|change| change.id == *id)

@@ -10,6 +10,8 @@
 //! | `row` | the row that they give |
 //! | `conflict` | writes that lost |
 //! | `overlap` | transactions that one server would have ordered |
+//! | `loss` | conflicts of which a person must be told |
+//! | `moves` | rows that change their key or scope |
 //! | `clash` | two rows with one unique value: which gives way, and how |
 //! | `cut` | cuts of the history, and the rows that they carry |
 //! | `carry` | the carried row of a key; the changes that count under a cut |
@@ -32,6 +34,8 @@ mod history;
 pub mod key_blocks;
 mod layout;
 mod lineage;
+mod loss;
+mod moves;
 pub mod numbering;
 pub mod options;
 mod overlap;
@@ -52,6 +56,8 @@ pub use cut::{Carried, Cut};
 pub use history::{History, Patch};
 pub use layout::{FirstValues, Layout, Layouts};
 pub use lineage::{Lineage, Membership};
+pub use loss::{Loss, is_named_like_amount};
+pub use moves::{Departure, other_half, paired_ids};
 pub use overlap::{Weight, is_time_of_writing};
 pub use row::{Cell, Row, merge_crdts, number};
 pub use slip::ignored_part;
@@ -102,6 +108,8 @@ pub const WAS: &str = "gundb.was";
 pub const BECAME: &str = "gundb.became";
 /// Member of the meta of a delete by which a row moves to another scope.
 pub const MOVED: &str = "gundb.moved";
+/// Member of the meta of both events of a move: their ids [differ only in the last bit](other_half).
+pub const PAIRED: &str = "gundb.paired";
 /// Member of the meta of an event that was copied into a scope: the site that wrote the original.
 pub const AUTHOR: &str = "gundb.author";
 

@@ -33,19 +33,24 @@ pub enum Weight {
 }
 
 /// Tells whether the author of a later change knew an earlier one, or a person has closed their overlaps.
-type Knew<'k> = &'k dyn Fn(&Change, &Change) -> bool;
+pub(super) type Knew<'k> = &'k dyn Fn(&Change, &Change) -> bool;
 
 /// Changes by the runs of their authors, each in order. Whoever knew one of a run knew the earlier ones.
 #[derive(Default)]
-struct ByRun<'a>(BTreeMap<(SiteId, Run), Vec<&'a Change>>);
+pub(super) struct ByRun<'a>(BTreeMap<(SiteId, Run), Vec<&'a Change>>);
 
 impl<'a> ByRun<'a> {
-    fn push(&mut self, change: &'a Change) {
+    pub(super) fn push(&mut self, change: &'a Change) {
         self.0.entry((change.mark.site, change.mark.lane.run())).or_default().push(change);
     }
 
     /// Takes out the changes that the author of a later one did not know, and of which `is_taken` holds.
-    fn take_unknown(&mut self, later: &Change, knew: Knew<'_>, is_taken: impl Fn(&Change) -> bool) -> Vec<&'a Change> {
+    pub(super) fn take_unknown(
+        &mut self,
+        later: &Change,
+        knew: Knew<'_>,
+        is_taken: impl Fn(&Change) -> bool,
+    ) -> Vec<&'a Change> {
         let mut taken = Vec::new();
         for run in self.0.values_mut() {
             let from = run.iter().rposition(|one| knew(later, one)).map_or(0, |at| at + 1);
@@ -65,17 +70,24 @@ impl<'c, C: Causality> History<'c, C> {
     pub fn overlaps(&self, weight: impl Fn(&str) -> Weight) -> Vec<RowConflict<'_>> {
         let fold = self.fold();
         let standing = Vec::from_iter(self.changes.iter().filter(|one| one.clash.is_none() && !fold.is_reverted(one)));
-        let closings = Vec::from_iter(self.changes.iter().filter(|one| one.closes && !fold.is_reverted(one)));
-        // A closed overlap must not use up its earlier event, which a change that arrives later may overlap too.
-        let knew = |later: &Change, earlier: &Change| {
-            let saw_both =
-                |closing: &&Change| [later, earlier].iter().all(|it| closing.has_seen_at(&it.mark, self.causality));
-            later.knew_of(earlier, self.causality) || closings.iter().any(saw_both)
-        };
+        let knew = self.knew_or_closed(&fold);
         let mut overlaps = Self::in_columns(&standing, &knew, &weight);
         overlaps.extend(Self::with_deletes(&fold, &standing, &knew, &weight));
         overlaps.extend(self.of_inserts(&standing, &knew, &weight));
         overlaps
+    }
+
+    /// Returns a [`Knew`]. A closed overlap must not use up its earlier event, which a later arrival may overlap too.
+    pub(super) fn knew_or_closed<'a>(
+        &'a self,
+        fold: &Fold<'_, 'c, C>,
+    ) -> impl Fn(&Change, &Change) -> bool + use<'a, 'c, C> {
+        let closings = Vec::from_iter(self.changes.iter().filter(|one| one.closes && !fold.is_reverted(one)));
+        move |later: &Change, earlier: &Change| {
+            let saw_both =
+                |closing: &&Change| [later, earlier].iter().all(|it| closing.has_seen_at(&it.mark, self.causality));
+            later.knew_of(earlier, self.causality) || closings.iter().any(saw_both)
+        }
     }
 
     /// Returns the open overlaps in which a write has lowered a counter that was not its author's to keep.

@@ -36,7 +36,7 @@ pub struct Original {
 pub enum Parent {
     /// The row has begun in this part.
     In(Part),
-    /// The row was deleted or forgotten, and is in no scope here.
+    /// The row was deleted or forgotten, and is in no scope here; or it cannot be told from a stranger.
     Gone,
     /// No scope here has its beginning, and this site knows of no delete.
     Elsewhere,
@@ -100,6 +100,9 @@ impl Search {
 
     /// Finds a late child's parent by its key in its old stream. Rows of other scopes may have had that key too.
     pub fn parent_of(&mut self, child: &Change, old: &Histories, key: &str, orders: &[Record]) -> Result<Parent> {
+        if self.has_moved_unseen(child, old, key)? {
+            return Ok(Parent::Gone);
+        }
         let (history, stream) = (old.of(key)?, old.stream.id);
         let of_row = orders.iter().filter(|order| order.dot.stream == stream && order.key.as_deref() == Some(key));
         let forgotten = catalog::ids_named_by(stream, &of_row.map(|order| order.id).collect())?;
@@ -126,6 +129,33 @@ impl Search {
             }
         }
         Ok(if forgotten.is_empty() { Parent::Unknown } else { Parent::Gone })
+    }
+
+    /// Returns true if the first rows have a parent in another scope than the author of a late child knew it in. A
+    /// delete and an insert in one transaction are such a change too, so the row may be a stranger.
+    fn has_moved_unseen(&self, child: &Change, old: &Histories, key: &str) -> Result<bool> {
+        let Some(scoping) = &old.tracked.declarations.scoping else { return Ok(false) };
+        let decides = |column: &str| column == scoping.column || scoping.by.iter().any(|(by, _)| by == column);
+        let history = old.of(key)?;
+        for change in history.standing() {
+            if matches!(&change.action, Action::Update(write) if write.columns().any(decides))
+                && self.original(old, change)?.is_covered
+                && !knows(child, old, change.id)?
+                && Search::changes_scope(&history, change, decides)
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Returns false if an update repeats the earlier values of the deciding columns, as it does for tied ones.
+    fn changes_scope(history: &History, update: &Change, decides: impl Fn(&str) -> bool) -> bool {
+        let earlier =
+            history.changes().iter().rev().filter(|change| change.mark < update.mark).filter_map(Change::write);
+        let mut values =
+            update.write().into_iter().flat_map(|write| &write.values).filter(|(column, _)| decides(column));
+        values.any(|new| earlier.clone().flat_map(|write| &write.values).find(|old| old.0 == new.0) != Some(new))
     }
 
     /// Returns the part in which the row of an insert in the old stream has begun.

@@ -1,0 +1,149 @@
+//! Losses: the conflicts of which a person must be told. Losing a text to somebody's write, or a row to a delete, is
+//! ordinary merging and no loss.
+//!
+//! Invariant: a loss stays until it is closed or one of its events is reverted, whatever is written later. The next
+//! write of a number may be just the next addition.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::change::{Action, Change};
+use super::clash::is_named_like_reference;
+use super::conflict::{ConflictKind, RowConflict};
+use super::cut::Cut;
+use super::history::History;
+use super::overlap::{ByRun, is_time_of_writing};
+use super::row::number;
+use crate::decimal::Decimal;
+use crate::fold::Causality;
+use crate::json::Json;
+
+/// The kind of a loss. Columns have the names of events.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Loss {
+    /// A concurrent write has replaced a number in this column, which may have been an addition.
+    Number(String),
+    /// The same, from before the site kept this account.
+    OldNumber,
+    /// A write or a delete had not reached the site that moved its row.
+    ToMove,
+    /// Two sites have moved one row.
+    DoubleMove,
+    /// The delete of a move is here, and its insert is not.
+    HalfMove,
+    /// A write had not reached this site when it dropped this column.
+    ToDroppedColumn(String),
+    /// A write has come after its time was closed by a cut, so it may have replaced later ones, or count twice.
+    AfterCut,
+}
+
+/// Returns false if a column is named like a reference.
+pub fn is_named_like_amount(column: &str) -> bool {
+    let lower = column.to_lowercase();
+    !is_named_like_reference(column) || ["paid", "bid", "fluid", "liquid", "acid"].iter().any(|it| lower.ends_with(it))
+}
+
+/// Returns true if a write gives a column a number that is a time.
+fn is_time(column: &str, value: &Json, write: &Change) -> bool {
+    const WORDS: [&str; 10] = ["time", "date", "unix", "stamp", "epoch", "expir", "updated", "modif", "_at", "_on"];
+    let lower = column.to_lowercase();
+    let is_named = || {
+        column.ends_with("At")
+            || WORDS.iter().any(|it| lower.ends_with(it) || !it.starts_with('_') && lower.contains(it))
+    };
+    is_time_of_writing(value, write.mark.hlc) || number(value) >= Some(Decimal::from(1_000_000_000_i64)) && is_named()
+}
+
+impl<'c, C: Causality> History<'c, C> {
+    /// Returns the updates whose numbers a concurrent update has replaced, as overlaps. Only columns count of which
+    /// `is_amount` holds. Those of which `is_tied` holds are also written when they do not change.
+    pub fn lost_numbers(
+        &self,
+        is_amount: impl Fn(&str) -> bool,
+        is_tied: impl Fn(&str) -> bool,
+    ) -> Vec<RowConflict<'_>> {
+        let fold = self.fold();
+        let (knew, has_moved) = (self.knew_or_closed(&fold), self.departure().is_some());
+        let is_update = |one: &&Change| matches!(one.action, Action::Update(_)) && !fold.is_reverted(one);
+        let (mut written, mut found) = (BTreeMap::<&str, ByRun<'_>>::new(), Vec::new());
+        for change in self.changes.iter().filter(is_update).filter(|one| has_moved || fold.counts(one)) {
+            let values = change.write().into_iter().flat_map(|write| &write.values);
+            for (column, value) in values.filter(|(column, _)| is_amount(column)) {
+                let value_of = |one: &Change| one.write().and_then(|write| write.value(column)).cloned();
+                let changes_it =
+                    |one: &Change| self.number_before(&fold, column, one) != value_of(one).as_ref().and_then(number);
+                let is_lost = |other: &Change| match value_of(other).as_ref() == Some(value) {
+                    true => changes_it(other) && changes_it(change),
+                    false => !is_tied(column) || changes_it(other),
+                };
+                let earlier = written.entry(column).or_default();
+                let lost = earlier.take_unknown(change, &knew, |_| true).into_iter().filter(|other| is_lost(other));
+                found.extend(lost.map(|other| RowConflict {
+                    kind: ConflictKind::Overlap,
+                    column: Some(column),
+                    winner: change,
+                    winner_value: value.clone(),
+                    other,
+                    other_value: value_of(other).unwrap_or(Json::Null),
+                }));
+                if number(value).is_some() && !is_time(column, value, change) {
+                    earlier.push(change);
+                }
+            }
+        }
+        found
+    }
+
+    /// Returns the values of a dropped column in the writes of which `is_unseen` holds, unless their row is deleted.
+    pub fn lost_to_drop<'a>(&'a self, column: &'a str, is_unseen: impl Fn(&Change) -> bool) -> Vec<RowConflict<'a>> {
+        let fold = self.fold();
+        let lost = |write: &'a Change| {
+            let other_value = write.notable_value(column, self.first.get(column))?;
+            Some(RowConflict {
+                column: Some(column),
+                other_value,
+                ..RowConflict::of_whole(ConflictKind::Dropped, write, write)
+            })
+        };
+        let writes = self.changes.iter().filter(|one| one.carried.is_none() && fold.counts(one) && is_unseen(one));
+        self.unclosed(&fold, writes.filter_map(lost).collect())
+    }
+
+    /// Returns, as overlaps, the changes that are older than a write for which the carried row stands. They count as
+    /// later than that write.
+    pub fn stragglers(&self, cut: &Cut) -> Vec<RowConflict<'_>> {
+        let fold = self.fold();
+        let last = self.changes.iter().filter_map(|one| Some(one.carried.as_ref()?.last)).max();
+        let sets = |one: &Change| one.write().is_some_and(|write| !write.values.is_empty());
+        let is_straggler = |one: &&Change| match last {
+            _ if one.carried.is_some() || one.mark.hlc >= cut.before || fold.is_reverted(one) || !sets(one) => false,
+            Some(last) => one.mark.hlc < last,
+            // The cut has taken the row's delete.
+            None => !fold.counts(one) && !self.changes.iter().any(|other| other.action == Action::Delete),
+        };
+        let stragglers = self.changes.iter().filter(is_straggler);
+        self.unclosed(&fold, stragglers.map(|one| RowConflict::of_whole(ConflictKind::Overlap, one, one)).collect())
+    }
+
+    /// Returns a move's delete as a conflict with itself, unless that is closed.
+    pub fn half_move<'a>(&'a self, delete: &'a Change) -> Option<RowConflict<'a>> {
+        let winner_value = Json::String("moved to a scope that lacks it".to_owned());
+        let conflict = RowConflict { winner_value, ..RowConflict::of_whole(ConflictKind::Deleted, delete, delete) };
+        self.unclosed(&self.fold(), vec![conflict]).pop()
+    }
+}
+
+impl Change {
+    /// Returns the value or amount that a write gives a column, unless it is NULL, or looks like an insert's default.
+    pub fn notable_value(&self, column: &str, first: Option<&Json>) -> Option<Json> {
+        let write = self.write()?;
+        let amount = write.amounts.iter().find(|(name, amount)| name == column && *amount != Decimal::zero());
+        let is_blank = |value: &Json| ["0", "false", "\"\"", "{}", "[]"].contains(&value.to_string().as_str());
+        let is_default =
+            |value: &Json| matches!(self.action, Action::Insert(_)) && (is_blank(value) || Some(value) == first);
+        let value = write.value(column).filter(|value| **value != Json::Null && !is_default(value));
+        value.cloned().or_else(|| Some(Json::String(format!("add {}", amount?.1))))
+    }
+}

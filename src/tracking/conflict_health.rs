@@ -1,0 +1,62 @@
+//! The health check `conflicts`, which reads the counts in the notes of the [review](crate::review).
+
+use crate::catalog::{self, ConflictCounts};
+use crate::error::Result;
+use crate::monitoring::ensure_readable;
+use crate::tracking::loss_problems;
+use crate::tracking::options::rules;
+use crate::tracking::schema::drift::list;
+use gundb_core::health::{Check, Code, Finding, Problem};
+use gundb_core::quantity;
+use gundb_core::tracked::Loss;
+use std::collections::HashSet;
+
+/// Runs the check.
+pub fn check() -> Result<Finding> {
+    const WELL: &str = "No transactions have overlapped, and no declared rule is broken.";
+    let mut tables: HashSet<_> = catalog::tracked_tables()?.into_iter().map(|(table, _)| table).collect();
+    if tables.is_empty() || !catalog::takes_options()? {
+        return Ok(Finding::of(Check::Conflicts, [], WELL));
+    }
+    ensure_readable(&["contested", "contested_search", "table_rule"])?;
+    let (mut found, mut lost, mut uncounted) = (rules::problems()?, 0, 0);
+    for counts in catalog::conflict_counts()?.iter().filter(|counts| tables.contains(&counts.table)) {
+        (lost, uncounted) = (lost + counts.lost.unsigned_abs(), uncounted + counts.uncounted.unsigned_abs());
+        found.extend(problem(counts)?);
+    }
+    found.extend(loss_problems::all(|loss| !matches!(loss, Loss::ToDroppedColumn(_)))?);
+    catalog::searched_relations()?.iter().for_each(|table| _ = tables.remove(table));
+    if !tables.is_empty() && (catalog::has_peered()? || catalog::tracking_sites()?.len() > 1) {
+        let message = format!("The worker has yet to search {} for overlaps.", quantity(tables.len() as u64, "table"));
+        let problem = Problem::unknown(Code::OverlapsUncounted, message);
+        found.push(problem.command("To do it at once:", "SELECT gundb.review_conflicts();"));
+    }
+    let merged = format!("Ordinary merging has left {}, which gundb.conflict lists.", quantity(lost, "conflict"));
+    found.extend((lost > 0).then(|| Problem::note(merged)));
+    let waiting = format!("The worker is about to look at {} with new conflicts.", quantity(uncounted, "row"));
+    found.extend((uncounted > 0).then(|| Problem::note(waiting)));
+    let mut finding = Finding::abridged(Check::Conflicts, found, WELL, "problem");
+    finding.figures.extend([("lost_writes".to_owned(), lost), ("uncounted_rows".to_owned(), uncounted)]);
+    Ok(finding)
+}
+
+fn problem(counts: &ConflictCounts) -> Result<Option<Problem>> {
+    let (label, rows) = (catalog::quoted_table(counts.table)?, counts.overlapping.unsigned_abs());
+    let part = |name: &String| if name.is_empty() { "whole rows".to_owned() } else { format!("\"{name}\"") };
+    let parts = list(&Vec::from_iter(counts.columns.iter().map(part)));
+    let overlap = format!("Transactions have overlapped in {} of {label} ({parts})", quantity(rows, "row"));
+    let problem = match counts.given_twice.unsigned_abs() {
+        _ if rows == 0 => return Ok(None),
+        0 => Problem::warning(Code::Overlaps, format!("{overlap}, so an act may count twice, or only in part.")),
+        keys => Problem::critical(
+            Code::KeyGivenTwice,
+            format!("{overlap}, and {} went to two rows.", quantity(keys, "key")),
+        ),
+    };
+    let literal = catalog::quote_literal(&label);
+    let look = format!("SELECT * FROM gundb.table_conflicts({literal}) WHERE kind = 'overlap';");
+    let problem = problem.about(label).figure("rows", rows).command("List them by", look).advise(
+        "gundb.transaction_of(other) shows what else a transaction did. Correct that in the application, at one site.",
+    );
+    Ok(Some(problem.command("Then run", format!("SELECT gundb.close_conflicts({literal});"))))
+}
