@@ -14,7 +14,12 @@ COMMENT ON COLUMN gundb.stream.oldest_unsent IS 'Age of the oldest of those.';
 
 -- include 480-scopes.sql grant_scope
 
--- include 535-losses.sql
+-- replace 460-orphans.sql table_foreign_keys
+-- include 460-orphans.sql is_orphan
+-- include 460-orphans.sql orphan_query
+-- replace 460-orphans.sql orphans_by
+
+-- include 535-accounts.sql
 -- The worker looks through the histories of tables once, for what the last version has lost.
 DELETE FROM gundb.contested_search WHERE view = 0;
 

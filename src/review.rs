@@ -15,7 +15,7 @@ use crate::tracking::closed::HeldHistory;
 use crate::tracking::histories::contested_parts;
 use crate::tracking::histories::with_histories;
 use crate::tracking::part;
-use crate::tracking::{conflicts, table};
+use crate::tracking::{conflict_health, conflicts, orphans, table};
 use crate::view::conflict::judge;
 use crate::view::fold::is_noted;
 use crate::view::online_build::with_stream;
@@ -69,6 +69,11 @@ impl Review {
         }
         let left = if left.is_empty() { left } else { catalog::uncounted_among(left.into_iter())? };
         Ok(Review { left, after: None, scopes: Vec::new(), only_uncounted: true })
+    }
+
+    /// Returns true if a shared table has not been searched.
+    pub fn is_overdue() -> Result<bool> {
+        Ok(catalog::find_extension()?.is_some() && !conflict_health::unsearched()?.is_empty())
     }
 
     pub fn is_done(&self) -> bool {
@@ -189,6 +194,7 @@ sql_function! {
         while !review.is_done() {
             review.step()?;
         }
+        spi::with_latest_snapshot(orphans::watch::count_now)?;
         spi::with_latest_snapshot(catalog::count_contested).map(ret::int8)
     }
 }

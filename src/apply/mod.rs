@@ -48,7 +48,7 @@ pub use part::{Part, limits};
 pub use replica_mode::{in_replica_mode, is_replicated_write};
 pub use retries::{retry, retry_due};
 pub use staged_json::write as as_json;
-pub use waiting::waiting_clock;
+pub use waiting::{each_waiting, waiting_clock};
 
 use crate::apply::barrier::Barrier;
 use crate::apply::batch::Batch;
@@ -57,8 +57,8 @@ use crate::apply::staged_json::StagedTransaction;
 use crate::catalog;
 use crate::error::Result;
 use crate::log::run;
-use crate::pg::advisory;
 use crate::pg::attempt::AttemptError;
+use crate::pg::{advisory, partition};
 use crate::settings;
 use crate::state::deferred::DeferredWork;
 use crate::state::shared::Database;
@@ -66,6 +66,7 @@ use crate::state::transaction;
 use gundb_core::apply::{BlockedTransactions, Bounds, EARLY_MAX, Incoming, Judge, Receiver, Verdict};
 use gundb_core::limits::{KEY_BYTES_MAX, TYPE_BYTES_MAX};
 use gundb_core::{EpochRecord, Hlc, Limits, SiteId, TransactionId};
+use pgrx::pg_sys;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A delivery: transactions in causal order, each lane's in the lane's order, and the epochs that they refer to.
@@ -120,6 +121,9 @@ pub fn apply(delivery: Delivery, waiting_of: &BTreeSet<SiteId>) -> Result<Vec<Ve
     sites.extend(delivery.chunked.iter().map(|chunked| chunked.id.site));
     let (database, running) = run::open()?;
     crate::tracking::capture::write_all()?;
+    if database.deferred(DeferredWork::StagedTransactions).may_exist() {
+        wait_for_refusing_tables(&sites)?;
+    }
     advisory::lock_origins(sites.iter().copied())?;
     let may_wait = database.deferred(DeferredWork::StagedTransactions).may_exist();
     let is_retry = delivery.transactions.is_empty() && delivery.chunked.is_none();
@@ -153,6 +157,16 @@ pub fn apply(delivery: Delivery, waiting_of: &BTreeSet<SiteId>) -> Result<Vec<Ve
         }
     }
     Ok(verdicts)
+}
+
+/// Waits for whoever alters the tables of the streams that have refused events of these sites. Such a transaction may
+/// go on to retry them, which needs the lock of their sites.
+fn wait_for_refusing_tables(sites: &BTreeSet<SiteId>) -> Result<()> {
+    for table in catalog::refusing_tables(sites)? {
+        catalog::lock(table, pg_sys::RowExclusiveLock)?;
+        partition::unlock(table, pg_sys::RowExclusiveLock);
+    }
+    Ok(())
 }
 
 /// Returns the waiting transactions of these sites. One that its table has refused is a group of its own, so that the

@@ -190,3 +190,12 @@ pub fn has_buffered_bundles(peer: &str) -> Result<bool> {
         })
     })
 }
+
+/// Passes each buffered bundle to `found`, one at a time.
+pub fn each_buffered(mut found: impl FnMut(&[u8])) -> Result<()> {
+    let pass = |row: Row| {
+        row.bytes(1).inspect(|bytes| found(bytes));
+        Ok(())
+    };
+    as_owner(|| spi::connect(|spi| spi.each("SELECT bundle FROM gundb.inbox", Mode::Read, pass)))
+}

@@ -1,7 +1,7 @@
 //! The losses in the [notes of contested keys](super::contested).
 
+use crate::catalog::contested::keeps_losses;
 use crate::catalog::extension::read_unlogged;
-use crate::catalog::keeps_losses;
 use crate::catalog::tracked_schemas::select;
 use crate::error::Result;
 use crate::pg::spi::{Arg, Row, arg, as_owner};
@@ -18,7 +18,7 @@ pub struct Losses {
 }
 
 /// Returns the losses of all tables. A note without a count belongs to a key whose conflicts were just closed.
-pub fn losses() -> Result<Vec<Losses>> {
+pub fn loss_counts() -> Result<Vec<Losses>> {
     let statement = "SELECT relation, loss, count(DISTINCT key) FROM gundb.contested, unnest(losses) loss
                       WHERE lost IS NOT NULL GROUP BY 1, 2 ORDER BY 1, 2";
     read(statement, &[], |row| {

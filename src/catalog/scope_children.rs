@@ -193,26 +193,25 @@ impl Kinship {
         run_as_owner(self.child, &statement, &[])
     }
 
-    /// Returns the key and the parent's key of each child whose parent is in another scope, or that has no scope since
-    /// its parent is missing. None if their table is larger than `bytes_max`.
-    pub fn strays(&self, key: &[String], bytes_max: i64) -> Result<Option<Vec<(String, String)>>> {
-        let size = "SELECT coalesce((SELECT sum(pg_relation_size(relid)) FROM pg_partition_tree($1)),
-                                    pg_relation_size($1))::bigint";
-        if select(size, &[arg::oid(self.child)], |row| row.int8(1))?.pop() > Some(bytes_max) {
-            return Ok(None);
-        }
+    /// Returns the query for the key and the parent's key of each child `c` that meets a condition, and whose parent is
+    /// in another scope, or that has no scope since its parent is missing.
+    pub fn stray_query(&self, key: &[String], condition: &str) -> Result<String> {
         let by = Vec::from_iter(self.pairs.iter().map(|(by, ..)| format!("c.{by}"))).join(", ");
         let (is_parent, differs) = self.conditions();
-        let statement = format!(
-            "SELECT {}(c.{})::text, concat_ws(', ', {by}) FROM {} c LEFT JOIN {} p ON {is_parent}
-              WHERE ROW({by}) IS NOT NULL AND CASE WHEN p.tableoid IS NULL THEN c.{SCOPE_COLUMN} IS NULL ELSE {differs} END",
+        Ok(format!(
+            "SELECT {}(c.{})::text AS key, concat_ws(', ', {by}) FROM {} c LEFT JOIN {} p ON {is_parent}
+              WHERE ROW({by}) IS NOT NULL AND ({condition})
+                AND CASE WHEN p.tableoid IS NULL THEN c.{SCOPE_COLUMN} IS NULL ELSE {differs} END",
             if key.len() > 1 { "jsonb_build_array" } else { "" },
             key.join(", c."),
             rows_label(self.child)?,
             rows_label(self.parent)?
-        );
-        let keys = |row: spi::Row| row.text(1).zip(row.text(2));
-        spi::connect(|spi| Ok(Some(spi.run(&statement, &[], Mode::Read, 0)?.iter().filter_map(keys).collect())))
+        ))
+    }
+
+    /// Returns all rows of [`Kinship::stray_query`].
+    pub fn strays(&self, key: &[String]) -> Result<Vec<(String, String)>> {
+        select(&self.stray_query(key, "true")?, &[], |row| row.text(1).zip(row.text(2)))
     }
 
     /// Returns the conditions that `p` is the parent of `c`, and that their scopes differ.

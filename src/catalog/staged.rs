@@ -342,3 +342,13 @@ pub fn record_refused(all: &[Refused]) -> Result<()> {
         })
     })
 }
+
+/// Returns the tables of the streams in which transactions of these sites wait because a table has refused them.
+pub fn refusing_tables(sites: &BTreeSet<SiteId>) -> Result<Vec<pgrx::pg_sys::Oid>> {
+    let statement = "SELECT DISTINCT s.site, t.relid::oid FROM gundb.staged s, gundb.stream_table t
+                      WHERE s.kind = 'table' AND gundb.stream_id(t.name) IN (s.stream, gundb.stream_of(s.dot)) ORDER BY 2";
+    let table = |row: spi::Row| {
+        row.oid(2).filter(|_| row.uuid(1).is_some_and(|site| sites.contains(&SiteId(Uuid::from_bytes(site)))))
+    };
+    as_owner(|| spi::connect(|spi| Ok(spi.run(statement, &[], Mode::Latest, 0)?.iter().filter_map(table).collect())))
+}

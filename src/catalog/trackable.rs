@@ -28,6 +28,8 @@ pub struct Trackable {
     pub key_has_period: bool,
     /// A generated column of the key.
     pub generated_key: Option<String>,
+    /// Quoted name of a NOT NULL constraint of the key that is NOT VALID, so that old rows may lack a key.
+    pub unvalidated_key: Option<String>,
     pub ambiguous_key: Option<AmbiguousColumn>,
 }
 
@@ -85,7 +87,10 @@ pub fn trackable(table: Oid) -> Result<Trackable> {
                pg_catalog.quote_ident(d.conname),
                (SELECT pg_catalog.string_agg(pg_catalog.quote_ident(k.attname), ', '
                                              ORDER BY pg_catalog.array_position(d.conkey, k.attnum))
-                  FROM pg_catalog.pg_attribute k WHERE k.attrelid = c.oid AND k.attnum = ANY (d.conkey))
+                  FROM pg_catalog.pg_attribute k WHERE k.attrelid = c.oid AND k.attnum = ANY (d.conkey)),
+               (SELECT pg_catalog.quote_ident(pg_catalog.min(k.conname::text)) FROM pg_catalog.pg_constraint k
+                 WHERE k.conrelid = c.oid AND k.contype = 'n' AND NOT k.convalidated
+                   AND k.conkey[1] = ANY (p.indkey[0:p.indnkeyatts - 1]))
           FROM pg_catalog.pg_class c
           JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
           LEFT JOIN pg_catalog.pg_am a ON a.oid = c.relam
@@ -134,6 +139,7 @@ pub fn trackable(table: Oid) -> Result<Trackable> {
                 key_has_period: row.bool(14)?,
                 generated_key: row.text(15),
                 possible_identity: row.text(16),
+                unvalidated_key: row.text(19),
                 deferrable_key: row.text(17).zip(row.text(18)),
             })
         };

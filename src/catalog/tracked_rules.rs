@@ -3,15 +3,20 @@
 //! Unsafe: the state of the transaction.
 
 use crate::catalog::argument::texts;
+use crate::catalog::contested::keeps_losses;
 use crate::catalog::tracked_schemas::select;
-use crate::catalog::{qualified_name, quote_identifier, takes_options};
+use crate::catalog::{key_index_of, qualified_name, quote_identifier, quote_literal, takes_options};
 use crate::error::Result;
 use crate::pg::guc::GucGuard;
 use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner};
 use crate::pg::subtransaction::Subtransaction;
+use gundb_core::tracked::Breaches;
 use pgrx::pg_sys::{self, Oid};
 use std::collections::BTreeMap;
 use std::ffi::CString;
+
+/// Maximum rows that break a rule and are told apart.
+const DIGESTS_MAX: u64 = 100_000;
 
 /// Queries by the names of their rules.
 pub type Queries = BTreeMap<String, String>;
@@ -19,8 +24,10 @@ pub type Queries = BTreeMap<String, String>;
 pub struct Rule {
     pub table: Oid,
     pub name: String,
+    /// False if the query is made from other options.
+    pub is_check: bool,
     pub query: String,
-    /// Rows that broke it at its first and last checks.
+    /// Accepted rows and all rows that broke it at its last check.
     pub counts: Option<(i64, i64)>,
     pub checked_ms: Option<u64>,
     pub obstacle: Option<String>,
@@ -29,7 +36,8 @@ pub struct Rule {
 /// Returns the rules of all tracked tables.
 pub fn table_rules() -> Result<Vec<Rule>> {
     let statement = "
-        SELECT r.relation::oid, r.name, r.query, r.first_count, r.last_count, (extract(epoch FROM r.checked) * 1000)::int8, r.obstacle
+        SELECT r.relation::oid, r.name, r.query, r.first_count, r.last_count, (extract(epoch FROM r.checked) * 1000)::int8, r.obstacle,
+               r.is_check
           FROM gundb.table_rule r
          WHERE EXISTS (SELECT FROM pg_trigger t WHERE t.tgrelid = r.relation AND t.tgfoid = to_regproc('gundb.track'))
          ORDER BY 1, 2";
@@ -38,6 +46,7 @@ pub fn table_rules() -> Result<Vec<Rule>> {
         Some(Rule {
             table: row.oid(1)?,
             name: row.text(2)?,
+            is_check: row.bool(8)?,
             query: row.text(3)?,
             counts,
             checked_ms,
@@ -72,15 +81,57 @@ pub fn set_rule_queries(table: Oid, is_check: bool, queries: &Queries) -> Result
     run(insert, &args, |_| Some(())).map(|_| true)
 }
 
-/// Records the number of rows that break a rule, or the reason why it is not known.
-pub fn record_rule(rule: &Rule, outcome: core::result::Result<i64, &str>) -> Result<()> {
-    let statement = "UPDATE gundb.table_rule
-                        SET first_count = coalesce(first_count, $3), last_count = coalesce($3, last_count), obstacle = $4,
-                            checked = CASE WHEN $3 IS NULL THEN checked ELSE now() END
-                      WHERE relation = $1::regclass AND query = $2 AND ($4 IS NULL OR obstacle IS DISTINCT FROM $4)";
-    let count = arg::of(pg_sys::INT8OID, outcome.ok().map(Into::into));
-    let args = [arg::oid(rule.table), arg::text(&rule.query), count, arg::text_or_null(outcome.err())];
-    run(statement, &args, |_| Some(())).map(drop)
+/// Records the rows that break a rule, or the reason why they are not known.
+pub fn record_rule(rule: &Rule, outcome: core::result::Result<&Breaches, &str>) -> Result<()> {
+    const THIS: &str = "(relation, name, is_check) = ($1::regclass, $2, $3)";
+    let with = |more: Vec<Arg>| {
+        Vec::from_iter([arg::oid(rule.table), arg::text(&rule.name), arg::bool(rule.is_check)].into_iter().chain(more))
+    };
+    let present = match outcome {
+        Ok(present) => present,
+        Err(why) => {
+            let statement = format!(
+                "UPDATE gundb.table_rule SET obstacle = $5 WHERE {THIS} AND query = $4 AND obstacle IS DISTINCT FROM $5"
+            );
+            return run(&statement, &with(vec![arg::text(&rule.query), arg::text(why)]), |_| Some(())).map(drop);
+        }
+    };
+    let keeps_digests = keeps_losses()?;
+    let digests = if keeps_digests {
+        format!("(SELECT digests::text[] FROM gundb.accepted_breach WHERE {THIS})")
+    } else {
+        "NULL".to_owned()
+    };
+    let statement = format!("SELECT first_count, {digests} FROM gundb.table_rule WHERE {THIS} AND query = $4");
+    let earlier = |row: Row| Some(row.int8(1).map(|count| breaches(count, row.text_array(2))));
+    // The rule may have been replaced meanwhile.
+    let Some(earlier) = run(&statement, &with(vec![arg::text(&rule.query)]), earlier)?.pop() else { return Ok(()) };
+    let accepted = present.still_accepted(earlier.as_ref());
+    let statement = format!(
+        "UPDATE gundb.table_rule SET (first_count, last_count, obstacle, checked) = ($4, $5, NULL, now()) WHERE {THIS}"
+    );
+    run(&statement, &with([accepted.count, present.count].map(|count| arg::int8(count.cast_signed())).into()), |_| {
+        Some(())
+    })?;
+    if !keeps_digests || earlier.as_ref() == Some(&accepted) {
+        return Ok(());
+    }
+    let outdated = format!(
+        "DELETE FROM gundb.accepted_breach WHERE {THIS}
+             OR (relation, name, is_check) NOT IN (SELECT relation, name, is_check FROM gundb.table_rule)"
+    );
+    run(&outdated, &with(Vec::new()), |_| Some(()))?;
+    let Some(digests) = accepted.digests else { return Ok(()) };
+    let digests = arg::array(pg_sys::INT8OID, digests.into_iter().map(|digest| Some(digest.into())));
+    run("INSERT INTO gundb.accepted_breach VALUES ($1, $2, $3, $4)", &with(vec![digests]), |_| Some(())).map(drop)
+}
+
+fn breaches(count: i64, digests: Option<Vec<String>>) -> Breaches {
+    let digests = digests.or((count == 0).then(Vec::new)).filter(|all| all.len() as i64 == count);
+    Breaches {
+        count: count.unsigned_abs(),
+        digests: digests.map(|all| all.iter().filter_map(|it| it.parse().ok()).collect()),
+    }
 }
 
 /// Returns true if the active snapshot shows rows that lack some of their events.
@@ -89,25 +140,41 @@ pub fn has_late_rows() -> Result<bool> {
     as_owner(|| spi::connect(|spi| Ok(!spi.run(statement, &[], Mode::Read, 1)?.is_empty())))
 }
 
-/// Counts the rows of a query: read-only, as the owner of a table, with its schema as the search path. Unless it
-/// `runs`, the query is only planned.
-pub fn count_breaches(table: Oid, query: &str, runs: bool) -> Result<i64> {
+/// Finds the rows of a query: read-only, as the owner of a table, with its schema as the search path. Unless it
+/// `runs`, the query is only planned. A row is known by the table's key if it has that, and else by its first column.
+pub fn find_breaches(table: Oid, query: &str, runs: bool) -> Result<Breaches> {
     let path =
         CString::new(format!("{}, pg_temp", quote_identifier(&qualified_name(table)?.schema))).unwrap_or_default();
     let query = query.trim_end().trim_end_matches(';');
-    let statement = format!("SELECT pg_catalog.count(*) FROM ({query}\n) AS breach LIMIT {}", u8::from(runs));
-    let (trial, mut count) = (Subtransaction::begin()?, 0);
+    let key = format!(
+        "SELECT a.attname::text FROM pg_index i JOIN pg_attribute a ON a.attrelid = $1 AND a.attnum = ANY (i.indkey[0:i.indnkeyatts - 1])
+          WHERE i.indexrelid = {}",
+        key_index_of("$1")
+    );
+    let key = select(&key, &[arg::oid(table)], |row| Some(quote_literal(&row.text(1)?)))?;
+    let statement = format!(
+        "SELECT pg_catalog.count(*), pg_catalog.array_agg(pg_catalog.hashtextextended(coalesce(
+                    (SELECT pg_catalog.string_agg(value::text, ',' ORDER BY key) FROM pg_catalog.json_each(b.row)
+                      WHERE key = ANY (ARRAY[{}]::text[]) HAVING pg_catalog.count(*) = {}),
+                    (SELECT value::text FROM pg_catalog.json_each(b.row) LIMIT 1), ''), 0)::text) FILTER (WHERE b.n <= {DIGESTS_MAX})
+           FROM (SELECT pg_catalog.row_number() OVER () AS n, pg_catalog.to_json(breach.*) AS row FROM ({query}\n) AS breach) b LIMIT {}",
+        key.join(", "),
+        key.len(),
+        u8::from(runs)
+    );
+    let (trial, mut found) = (Subtransaction::begin()?, Breaches::default());
     // SAFETY: a flag of this process, which the end of the subtransaction restores.
     unsafe { pg_sys::XactReadOnly = true };
     let outcome = spi::as_table_owner(table, || {
         let _path = GucGuard::new(c"search_path", &path);
         spi::connect_as_caller(|spi| {
-            count = spi.run_once(&statement, Mode::Read)?.first().and_then(|row| row.int8(1)).unwrap_or(0);
+            let rows = spi.run_once(&statement, Mode::Read)?;
+            found = rows.first().and_then(|row| Some(breaches(row.int8(1)?, row.text_array(2)))).unwrap_or_default();
             Ok(())
         })
     });
     // That also takes back whatever settings the query has changed.
-    trial.undo().and(outcome).map(|()| count)
+    trial.undo().and(outcome).map(|()| found)
 }
 
 fn run<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {

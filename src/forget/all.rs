@@ -8,8 +8,8 @@ use crate::pg::call::{Call, ret};
 use crate::{catalog, sql_function, tracking};
 use gundb_core::StreamId;
 use gundb_core::forget::{ForgetError, Target};
-use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 
 sql_function! {
     /// `forget_preview(key, streams)`
@@ -20,11 +20,13 @@ sql_function! {
                 Action::Forget(_) | Action::FormerKey => "forget",
                 Action::Delete => "delete",
                 Action::Unlink => "unlink",
+                Action::Keep => "keep",
             };
             let reason = match (&item.foreign_key, &item.action) {
                 (Some(name), Action::Forget(Target::Ids(_))) => format!("foreign key {name}, earlier row"),
                 (Some(name), _) => format!("foreign key {name}"),
                 (None, Action::FormerKey) => "former key".to_owned(),
+                (None, Action::Keep) => "declared reference".to_owned(),
                 (None, _) => "key".to_owned(),
             };
             rows.push(&[
@@ -48,6 +50,13 @@ sql_function! {
         let Reach { mut items, references, unrelated, .. } = reach(call)?;
         if !unrelated.is_empty() {
             return Err(ForgetError::Ambiguous(unrelated).into());
+        }
+        let kept = items.extract_if(.., |item| item.action == Action::Keep).map(|item| catalog::quoted_table(item.table));
+        for table in kept.collect::<Result<BTreeSet<_>>>()? {
+            warning_with_hint(
+                format!("rows of {table} refer to the forgotten row by a declared reference, and are kept"),
+                "gundb.forget_preview() lists them. The order stays open until you forget them by their keys, or approve it.",
+            )?;
         }
         if items.is_empty() {
             return Err(ForgetError::NoKey.into());

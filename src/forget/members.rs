@@ -11,8 +11,8 @@ use crate::pg::datum;
 use crate::replication::durability;
 use crate::replication::keyring::{self, Keys};
 use crate::replication::peer::Options;
-use crate::{catalog, settings, sql_function, tracking};
-use gundb_core::forget::{DAY_MS, ForgetError, Log, Request, UpkeepInput};
+use crate::{apply, catalog, settings, sql_function, tracking};
+use gundb_core::forget::{DAY_MS, ForgetError, Log, Record, Request, UpkeepInput};
 use gundb_core::health::{Check, Code, Finding, Problem, Tool};
 use gundb_core::members::{self, KnownSites, Members, Readers, Stability, Statement, restored_ms, state_and_reason};
 use gundb_core::sync::filter::Filter;
@@ -57,13 +57,16 @@ pub fn acknowledged_by(site: SiteId) -> Result<Clock> {
 
 /// Returns the requests as they stand now, with all that may still have their content.
 pub fn requests(log: &Database, members: &Members) -> Result<Vec<Request>> {
-    ensure_readable(&["consumer_state", "peer", "transfer"])?;
+    ensure_readable(&["consumer_state", "peer", "transfer", "inbox", "staged"])?;
     // Monitoring must not wait for a tracked table that is locked.
     let _limited = short_lock_timeout();
     let transfers =
         if catalog::keeps_transfers()? { catalog::all_transfers()?.into_values().collect() } else { Vec::new() };
-    let readers =
-        Readers { consumers: catalog::consumer_positions()?, unanswered_peers: unanswered_peers()?, transfers };
+    let (consumers, unanswered_peers) = (catalog::consumer_positions()?, unanswered_peers()?);
+    let mut readers = Readers { consumers, unanswered_peers, transfers, waiting: Vec::new() };
+    if log.records()?.iter().any(Record::is_open) {
+        apply::each_waiting(&apply::limits(), |events| readers.add_waiting(events))?;
+    }
     let mut requests = members.requests(log, &readers)?;
     let streams: BTreeSet<_> =
         requests.iter().filter(|one| one.first.key.is_some()).map(|one| one.first.dot.stream).collect();

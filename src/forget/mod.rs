@@ -10,6 +10,7 @@
 //! | `request` | SQL functions for a stream's owner |
 //! | `reach` | everything that one key reaches |
 //! | `lives`, `claims` | the rows that a key has had; the rows that have had a value to which others refer |
+//! | `moved` | the other scopes of a row |
 //! | `all` | SQL functions that list and forget all that a key reaches |
 //! | `referring` | the tables that keep an order open |
 //! | `members` | acknowledgements, `gundb.forgotten`, receipts and the health checks |
@@ -20,6 +21,7 @@ mod claims;
 mod lives;
 pub mod log;
 pub mod members;
+mod moved;
 mod reach;
 pub mod referring;
 mod request;

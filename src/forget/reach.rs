@@ -8,6 +8,7 @@ use crate::error::{Error, Result, state};
 use crate::forget::claims::{Claims, FormerChild, Parent, Referrers};
 use crate::forget::lives::{Lives, events_of_key};
 use crate::forget::log::Database;
+use crate::forget::moved::{are_of_one_scope, former_places};
 use crate::tracking;
 use crate::tracking::forget::{key_of, property_at, tracked_by, values_of_key};
 use crate::tracking::pinned::Settings;
@@ -46,6 +47,8 @@ pub enum Action {
     FormerKey,
     Delete,
     Unlink,
+    /// The row refers only by the option `references`, which may be a guess.
+    Keep,
 }
 
 /// Keys of rows that have got another parent, by their tables.
@@ -76,6 +79,12 @@ pub struct Reach {
 impl Reach {
     /// Searches these streams, or all that have the key; if none has, the tables with an order for the key.
     pub fn of(key: &str, names: Option<Vec<String>>) -> Result<Reach> {
+        if let Some([scope]) = names.as_deref()
+            && let Some((own, bare)) = key.split_once('/')
+            && catalog::scoped_in(scope)?.iter().any(|table| table == own)
+        {
+            return Reach::in_scope(bare, own, scope);
+        }
         let (log, _settings) = (Database::for_reading()?, Settings::pin());
         let (mut reach, mut roots) = (Reach::default(), Vec::new());
         let is_chosen = names.is_some();
@@ -95,7 +104,9 @@ impl Reach {
             } else if is_chosen || has_had(&log, stream, key)? {
                 if !catalog::scoped_in(&stream.name)?.is_empty() {
                     let error = Error::new(state::WRONG_OBJECT, format!("stream \"{}\" is a scope", stream.name));
-                    return Err(error.hint("Name the table's own stream, and the row's key without a prefix.").into());
+                    return Err(error
+                        .hint("Name the table's own stream and the row's key, or only this scope and TABLE/KEY.")
+                        .into());
                 }
                 roots.push((table_of_stream(&stream.name)?, stream));
             }
@@ -126,10 +137,21 @@ impl Reach {
                 }
             }
         }
+        let found = &reach.found;
+        reach
+            .items
+            .retain(|item| item.action != Action::Keep || !found.contains(&(item.table.to_u32(), item.key.clone())));
         for (table, keys) in &mut reach.reparented {
             keys.retain(|key| !reach.found.contains(&(*table, key.clone())));
         }
         Ok(reach)
+    }
+
+    /// Returns the part of a row's reach that lies in one scope, as the past of a row that has moved on.
+    fn in_scope(key: &str, own_stream: &str, scope: &str) -> Result<Reach> {
+        let mut items = Reach::of(key, Some(vec![own_stream.to_owned()]))?.items;
+        items.retain(|item| item.stream.as_ref().is_some_and(|stream| are_of_one_scope(&stream.name, scope)));
+        Ok(Reach { items, ..Reach::default() })
     }
 
     /// Adds a row of a table that is tracked, or was, and all that refers to it.
@@ -146,6 +168,10 @@ impl Reach {
             for foreign_key in if parents.is_empty() { Vec::new() } else { references_to(table)? } {
                 let claims = Claims::read(log, &foreign_key, untracked::with_history(table)?.as_deref(), &parents)?;
                 queue.push_back((foreign_key.child, self.add_children(log, &foreign_key, &claims)?));
+            }
+            for reference in if parents.is_empty() { Vec::new() } else { declared_references_to(table)? } {
+                let claims = Claims::read(log, &reference, untracked::with_history(table)?.as_deref(), &parents)?;
+                self.add_kept(&reference, &claims)?;
             }
         }
         Ok(())
@@ -177,6 +203,18 @@ impl Reach {
             added.extend(self.add_former_child(log, &child, former, name)?);
         }
         Ok(added)
+    }
+
+    /// Lists the rows that refer to some parents by a declared reference.
+    fn add_kept(&mut self, reference: &ForeignKey, claims: &Claims) -> Result<()> {
+        let Some(child) = untracked::with_history(reference.child)? else { return Ok(()) };
+        for FormerChild { part, lives, .. } in claims.referrers(&child)?.children {
+            let Some(key) = lives.first().map(|(life, _)| life.key.clone()) else { continue };
+            let events = lives.iter().flat_map(|(life, _)| life.events()).count() as u64;
+            let stream = Some(stream_table(part.stream_name())?);
+            self.push(Item { stream, table: child.table, key, events, action: Action::Keep, foreign_key: None })?;
+        }
+        Ok(())
     }
 
     /// Adds rows that no order forgets, since their table is not tracked or they outlive their parents. Returns those
@@ -221,7 +259,21 @@ impl Reach {
             return Ok(None);
         }
         let mut events = Vec::new();
-        for (stream, key) in places_of(log, tracked, key)? {
+        let places = places_of(log, tracked, key)?;
+        for mut former in former_places(log, tracked, &places)? {
+            let (stream, count, action) =
+                (Some(former.stream), former.events.len() as u64, Action::Forget(former.target));
+            self.push(Item {
+                stream,
+                table: tracked.table,
+                key: former.key,
+                events: count,
+                action,
+                foreign_key: None,
+            })?;
+            events.append(&mut former.events);
+        }
+        for (stream, key) in places {
             self.add_order(log, &stream, tracked.table, &key, foreign_key)?;
             events.append(&mut events_of_key(log, stream.stream, &key)?);
             for former in forget::former_keys(log, stream.stream, &key)? {
@@ -330,6 +382,34 @@ pub fn references_to(table: Oid) -> Result<Vec<ForeignKey>> {
         if !all.iter().any(|key| key.child == child.table && has_columns(key)) {
             let pairs = columns.iter().map(|(by, to)| Ok((by.place, to.place, catalog::equality_of(to.base.0)?)));
             all.push(catalog::as_foreign_key(child.table, table, &pairs.collect::<Result<Vec<_>>>()?)?);
+        }
+    }
+    Ok(all)
+}
+
+/// Returns the references to a table that only the option `references` of another declares.
+pub fn declared_references_to(table: Oid) -> Result<Vec<ForeignKey>> {
+    let (mut all, name) = (Vec::new(), catalog::qualified_name(table)?.table);
+    let mut children = catalog::table_rules()?;
+    children.retain(|rule| !rule.is_check && rule.name.ends_with(&format!(" refers to {name}")));
+    children.dedup_by_key(|rule| rule.table);
+    let Some(parent) = tracking::table::find(table)?.filter(|_| !children.is_empty()) else { return Ok(all) };
+    let ([to], real) = (parent.key.as_slice(), references_to(table)?) else { return Ok(all) };
+    let to = &parent.columns[*to];
+    for child in children.iter().filter_map(|rule| tracking::table::find(rule.table).transpose()) {
+        let child = child?;
+        for (property, _) in child.options().references.iter().flatten().filter(|(_, other)| **other == name) {
+            let Some(by) = child.column(property) else { continue };
+            let is_real = real
+                .iter()
+                .any(|key| key.child == child.table && key.pairs.iter().any(|it| it.child_place == by.place));
+            if !is_real && catalog::keyed_neighbour(child.table, &name)?.is_some_and(|(found, _)| found == table) {
+                all.push(catalog::as_foreign_key(
+                    child.table,
+                    table,
+                    &[(by.place, to.place, catalog::equality_of(to.base.0)?)],
+                )?);
+            }
         }
     }
     Ok(all)

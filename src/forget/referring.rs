@@ -7,9 +7,11 @@ use crate::catalog::{self, ForeignKey, StreamTable};
 use crate::error::Result;
 use crate::forget::claims::{Claims, Parent};
 use crate::forget::log::Database;
-use crate::forget::reach::{Reparented, references_to};
+use crate::forget::moved::{self, Elsewhere, are_of_one_scope};
+use crate::forget::reach::{Reparented, declared_references_to, references_to};
 use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::spi;
+use crate::tracking::declarations::own_sites;
 use crate::tracking::forget::{property_at, readable_key, tracked_by};
 use crate::tracking::part;
 use crate::tracking::pinned::Settings;
@@ -18,6 +20,7 @@ use crate::tracking::table::Tracked;
 use crate::tracking::untracked;
 use gundb_core::StreamId;
 use gundb_core::forget::{Decision, Log, Obstacle, Progress, Record, Request};
+use gundb_core::members::DECLARED;
 use pgrx::pg_sys::Oid;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -101,13 +104,24 @@ fn search_table(
     let (_settings, mut tables, mut reparented) = (Settings::pin(), Tables::new(), Reparented::new());
     if let Some(tracked) = spi::as_owner(|| tracked_by(stream))? {
         let part = tracked.part_in(ordered).unwrap_or_else(|| tracked.with_part(Part::Own));
-        add_children(log, &part, keys, &mut tables, &mut reparented)?;
-        add_other_scopes(log, &part, keys, &mut tables)?;
+        let mut spared = BTreeSet::new();
+        for key in keys {
+            let Elsewhere { unknown, is_spared } = moved::elsewhere(log, &part, key)?;
+            for other in unknown {
+                let label =
+                    format!("{} (in {other}; give the order at this site too)", catalog::quoted_table(part.table)?);
+                tables.entry(key.clone()).or_default().insert(label);
+            }
+            spared.extend(is_spared.then(|| key.clone()));
+        }
+        add_children(log, &part, &(keys - &spared), None, &mut tables, &mut reparented)?;
+        add_children(log, &part, &spared, Some(ordered), &mut tables, &mut Reparented::new())?;
+        add_declared(log, &part, &(keys - &spared), &mut tables)?;
     } else if let Some(table) = spi::as_owner(|| untracked::table_of_stream(stream))? {
         let mut of_children = Tables::new();
         add(table, " (no longer tracked)", own_keys, &mut tables, || {
             let Some(described) = spi::as_owner(|| untracked::describe(table))? else { return Ok(Vec::new()) };
-            add_children(log, &described, keys, &mut of_children, &mut reparented)?;
+            add_children(log, &described, keys, None, &mut of_children, &mut reparented)?;
             let parents = parents(&described, own_keys)?;
             let values: Vec<_> = parents.iter().map(|parent| parent.values.clone()).collect();
             let found = spi::as_table_owner(table, || catalog::key_as_foreign_key(table)?.referred(&values))?;
@@ -117,22 +131,6 @@ fn search_table(
     }
     add_detached(stream, stream != ordered, own_keys, &mut tables)?;
     Ok((tables, reparented))
-}
-
-/// Adds a table with scopes for the keys that it has in other parts, as after a move.
-fn add_other_scopes(log: &Database, part: &Tracked, keys: &BTreeSet<String>, tables: &mut Tables) -> Result<()> {
-    let whole = part.with_part(Part::Whole);
-    for other in if whole.is_divided() && !keys.is_empty() { whole.all_parts()? } else { Vec::new() } {
-        for key in keys {
-            let there = other.with_prefix(part.shown(key).to_owned());
-            if !log.events_of_key(StreamId::of_name(other.stream_name()), &there, 1)?.is_empty() {
-                let label = catalog::quoted_table(part.table)?;
-                let label = format!("{label} (in {}; give the order at this site too)", other.stream_name());
-                tables.entry(key.clone()).or_default().insert(label);
-            }
-        }
-    }
-    Ok(())
 }
 
 /// Adds the tables that have rows with these keys, and were partitions of the stream's table.
@@ -151,19 +149,46 @@ fn add_detached(stream: &str, is_scope: bool, keys: &BTreeSet<String>, tables: &
     detached.iter().try_for_each(|one| add(one.table, " (detached)", &keys, tables, || search(one)))
 }
 
+/// Adds the tables whose rows refer by the option `references`. The site of an order and the hub look for those,
+/// unless their owner has accepted them.
+fn add_declared(log: &Database, table: &Tracked, keys: &BTreeSet<String>, tables: &mut Tables) -> Result<()> {
+    let references = if keys.is_empty() { Vec::new() } else { declared_references_to(table.table)? };
+    if references.is_empty() {
+        return Ok(());
+    }
+    let (own, mut orders) = (own_sites()?, log.records()?);
+    let is_hub = table.declarations.origin.is_some_and(|origin| own.contains(&origin));
+    orders.retain(|order| order.dot.stream == StreamId::of_name(table.stream_name()) && order.id == order.request);
+    orders.retain(|order| order.decision != Some(Decision::Approve) && (is_hub || own.contains(&order.dot.site)));
+    let keys = keys & &orders.into_iter().filter_map(|order| order.key).collect();
+    let parents = parents(table, &keys)?;
+    for reference in references.iter().filter(|_| !parents.is_empty()) {
+        add(reference.child, DECLARED, &keys, tables, || {
+            Ok(keys_at(&parents, referred(log, reference, table, &parents, None, &mut Reparented::new())?))
+        })?;
+    }
+    Ok(())
+}
+
+/// Adds the tables whose rows refer by foreign keys. With a `scope`, only their events in that one count.
 fn add_children(
     log: &Database,
     table: &Tracked,
     keys: &BTreeSet<String>,
+    scope: Option<&str>,
     tables: &mut Tables,
     reparented: &mut Reparented,
 ) -> Result<()> {
     let foreign_keys = if keys.is_empty() { Vec::new() } else { references_to(table.table)? };
     let parents = if foreign_keys.is_empty() { Vec::new() } else { parents(table, keys)? };
     for foreign_key in foreign_keys.iter().filter(|_| !parents.is_empty()) {
-        add(foreign_key.child, "", keys, tables, || {
-            Ok(keys_at(&parents, referred(log, foreign_key, table, &parents, reparented)?))
-        })?;
+        add(
+            foreign_key.child,
+            &scope.map(|scope| format!(" (in {scope} only)")).unwrap_or_default(),
+            keys,
+            tables,
+            || Ok(keys_at(&parents, referred(log, foreign_key, table, &parents, scope, reparented)?)),
+        )?;
     }
     Ok(())
 }
@@ -195,6 +220,7 @@ fn referred(
     foreign_key: &ForeignKey,
     table: &Tracked,
     parents: &[Parent],
+    scope: Option<&str>,
     reparented: &mut Reparented,
 ) -> Result<Vec<usize>> {
     let claims = spi::as_table_owner(table.table, || Claims::read(log, foreign_key, Some(table), parents))?;
@@ -205,9 +231,10 @@ fn referred(
         false => parents.iter().map(|parent| parent.values.clone()).zip(0..).unzip(),
     };
     let found = spi::as_table_owner(foreign_key.child, || foreign_key.referred(&values))?;
-    let mut found: Vec<usize> = found.into_iter().map(|index| indexes[index]).collect();
+    let mut found: Vec<usize> = found.into_iter().filter(|_| scope.is_none()).map(|index| indexes[index]).collect();
     if let Some(child) = child {
         let mut referrers = spi::as_table_owner(child.stream_table()?, || claims.referrers(&child))?;
+        referrers.children.retain(|one| scope.is_none_or(|scope| are_of_one_scope(scope, one.part.stream_name())));
         found.extend(referrers.children.iter().flat_map(|child| &child.lives).map(|(_, parent)| *parent));
         reparented.entry(foreign_key.child.to_u32()).or_default().append(&mut referrers.reparented);
     }

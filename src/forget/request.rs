@@ -4,6 +4,7 @@ use crate::catalog::{self, StreamTable};
 use crate::error::{Error, Result, state};
 use crate::forget::lives::Lives;
 use crate::forget::log::Database;
+use crate::forget::moved::former_places;
 use crate::forget::reach::{Reparented, stream_table};
 use crate::forget::reach::{in_no_scope, places_of, table_of_stream, warn_of_dropped_past, warn_of_namesakes};
 use crate::forget::referring;
@@ -73,6 +74,10 @@ impl Giver {
         }
         let hint = "The order stays open while they are there. gundb.forget_preview() lists them, and \
                     gundb.forget_all() removes them.";
+        let [key, scope] = [key, &format!("{{\"{}\"}}", self.table.name)].map(|text| catalog::quote_literal(text));
+        let in_scope =
+            format!("The order stays open while this scope has their past: SELECT gundb.forget_all({key}, {scope});");
+        let hint = if tables.iter().any(|label| label.ends_with(" only)")) { &in_scope } else { hint };
         warning_with_hint(format!("rows of {} refer to the forgotten row", tables.join(", ")), hint)
     }
 }
@@ -181,7 +186,9 @@ fn in_scopes(table: StreamTable, target: Target) -> Result<Vec<(StreamTable, Tar
         return Err(in_no_scope(&tracked, key));
     }
     warn_of_namesakes(&tracked, key, places.len())?;
-    places.into_iter().map(|(stream, key)| Ok((stream, Target::of(Some(&key), Vec::new())?))).collect()
+    let former = spi::with_latest_snapshot(|| former_places(&Database::for_reading()?, &tracked, &places))?;
+    let former = former.into_iter().map(|place| Ok((place.stream, place.target)));
+    former.chain(places.into_iter().map(|(stream, key)| Ok((stream, Target::of(Some(&key), Vec::new())?)))).collect()
 }
 
 fn is_history(stream: &str) -> Result<bool> {

@@ -23,7 +23,7 @@ use gundb_core::view::Revert;
 use gundb_core::{Dot, SiteId};
 use gundb_site::revert::{Refusal, Revert as New, Target, plan};
 use pgrx::pg_sys::{self, Oid};
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use uuid::Uuid;
 
 /// A revert that was appended.
@@ -76,7 +76,7 @@ sql_function! {
             return Ok(ret::dot(&revert));
         }
         let appended = revert(&table.name, table.table, vec![id])?;
-        let appended = appended.iter().find(|one| one.reverts == id).ok_or_else(|| internal("a revert was appended and is gone"))?;
+        let appended = appended.first().ok_or_else(|| internal("a revert was appended and is gone"))?;
         Ok(ret::dot(&appended.dot))
     }
 }
@@ -95,7 +95,7 @@ fn reverted_by_statement(table: Oid, id: &Uuid) -> Result<Option<Dot>> {
     Ok((is_own && reverts_held(&stream, id, Visibility::Snapshot)?.len() < held.len()).then_some(dot))
 }
 
-/// Reverts events, all of them or none. One half of a row's move takes the other along.
+/// Reverts events, all of them or none. One half of a row's move takes the other along, which comes last.
 fn revert(name: &str, table: Oid, mut ids: Vec<Uuid>) -> Result<Vec<Appended>> {
     if name == SYSTEM_STREAM {
         return Err(Error::new(state::WRONG_OBJECT, "cannot revert definitions")
@@ -106,7 +106,7 @@ fn revert(name: &str, table: Oid, mut ids: Vec<Uuid>) -> Result<Vec<Appended>> {
     let own = planned(&stream, ids.clone())?;
     let halves =
         undo::other_halves(name, own.iter().filter_map(|new| Some((new.reverts, new.key.clone()?))).collect())?;
-    let mut all = Vec::new();
+    let (mut all, own_ids) = (Vec::new(), HashSet::<Uuid>::from_iter(own.iter().map(|new| new.id)));
     for (other, mut more) in halves.ids {
         if other == name {
             ids.append(&mut more);
@@ -125,6 +125,7 @@ fn revert(name: &str, table: Oid, mut ids: Vec<Uuid>) -> Result<Vec<Appended>> {
         }
         appended.append(&mut some);
     }
+    appended.sort_by_key(|one| !own_ids.contains(&one.id));
     let keys = all.iter().map(|(new, stream)| (&**stream, new.iter().filter_map(|new| new.key.clone()).collect()));
     undo::apply(keys.collect(), &halves.leaving).map(|()| appended)
 }

@@ -191,3 +191,9 @@ unsafe fn places_of(relation: pg_sys::Relation, table: Oid) -> Vec<Option<usize>
         (0..(*(*relation).rd_att).natts as usize).map(|at| usize::try_from(number(at) - 1).ok()).collect()
     }
 }
+
+/// Releases a lock that the transaction has just taken, and under which it has done nothing.
+pub fn unlock(table: Oid, mode: u32) {
+    // SAFETY: releasing a lock that is not held only logs a warning.
+    unsafe { pg_sys::UnlockRelationOid(table, mode as i32) };
+}

@@ -329,7 +329,7 @@ impl<'a> Writer<'a> {
         let (Some(data), moving) = (data, self.moving.take()) else { return Ok(()) };
         let mut event =
             RowEvent { id: moving.as_ref().map(|moving| moving.insert_id), ..RowEvent::new(kind, key, data) };
-        let yields = moving.map_or(Ok(Vec::new()), |moving| moving.restate_clashes(&mut event))?;
+        let yields = moving.map_or(Ok(Vec::new()), |moving| moving.complete(&mut event))?;
         self.push(changes, number, row, event, former.map(|key| (WAS, Json::String(key))))?;
         // SAFETY: as above.
         yields.into_iter().try_for_each(|event| unsafe { self.appenders.of_row(self.tracked, row)? }.push(event))

@@ -9,12 +9,13 @@ use crate::tracking::schema::drift::list;
 use gundb_core::health::{Check, Code, Finding, Problem};
 use gundb_core::quantity;
 use gundb_core::tracked::Loss;
+use pgrx::pg_sys::Oid;
 use std::collections::HashSet;
 
 /// Runs the check.
 pub fn check() -> Result<Finding> {
     const WELL: &str = "No transactions have overlapped, and no declared rule is broken.";
-    let mut tables: HashSet<_> = catalog::tracked_tables()?.into_iter().map(|(table, _)| table).collect();
+    let tables: HashSet<_> = catalog::tracked_tables()?.into_iter().map(|(table, _)| table).collect();
     if tables.is_empty() || !catalog::takes_options()? {
         return Ok(Finding::of(Check::Conflicts, [], WELL));
     }
@@ -25,8 +26,8 @@ pub fn check() -> Result<Finding> {
         found.extend(problem(counts)?);
     }
     found.extend(loss_problems::all(|loss| !matches!(loss, Loss::ToDroppedColumn(_)))?);
-    catalog::searched_relations()?.iter().for_each(|table| _ = tables.remove(table));
-    if !tables.is_empty() && (catalog::has_peered()? || catalog::tracking_sites()?.len() > 1) {
+    let tables = unsearched()?;
+    if !tables.is_empty() {
         let message = format!("The worker has yet to search {} for overlaps.", quantity(tables.len() as u64, "table"));
         let problem = Problem::unknown(Code::OverlapsUncounted, message);
         found.push(problem.command("To do it at once:", "SELECT gundb.review_conflicts();"));
@@ -38,6 +39,18 @@ pub fn check() -> Result<Finding> {
     let mut finding = Finding::abridged(Check::Conflicts, found, WELL, "problem");
     finding.figures.extend([("lost_writes".to_owned(), lost), ("uncounted_rows".to_owned(), uncounted)]);
     Ok(finding)
+}
+
+/// Returns the tracked tables whose earlier events have not been searched for conflicts, unless this site is alone.
+pub fn unsearched() -> Result<HashSet<Oid>> {
+    let mut tables: HashSet<_> = catalog::tracked_tables()?.into_iter().map(|(table, _)| table).collect();
+    if !tables.is_empty() {
+        catalog::searched_relations()?.iter().for_each(|table| _ = tables.remove(table));
+    }
+    let is_shared = !tables.is_empty()
+        && catalog::takes_options()?
+        && (catalog::has_peered()? || catalog::tracking_sites()?.len() > 1);
+    Ok(if is_shared { tables } else { HashSet::new() })
 }
 
 fn problem(counts: &ConflictCounts) -> Result<Option<Problem>> {

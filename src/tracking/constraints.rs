@@ -51,6 +51,10 @@ pub unsafe fn of(relation: pg_sys::Relation) -> Vec<Constraint> {
         let mut found = Vec::new();
         for at in 0..(*(*relation).rd_att).constr.as_ref().map_or(0, |all| usize::from(all.num_check)) {
             let check = *(*(*(*relation).rd_att).constr).check.add(at);
+            #[cfg(feature = "pg18")]
+            if !check.ccenforced {
+                continue;
+            }
             let (name, expression) = (text(check.ccname), pg_sys::stringToNode(check.ccbin));
             found.push(Constraint { name, kind: Kind::Check, places: named_by(relation, expression.cast()) });
         }

@@ -12,12 +12,11 @@ use crate::tracking::histories::{Histories, contested_parts, each_history, with_
 use crate::tracking::options::health::Findings;
 use crate::tracking::partitions::hidden;
 use crate::tracking::table::{self, Part, Tracked};
-use crate::tracking::{blank, clashes, first, followers, keys, loss_problems, refusal, scopes, stage};
+use crate::tracking::{blank, clashes, first, followers, keys, loss_problems, orphans, refusal, scopes, stage};
 use crate::view::build::clock_of;
 use crate::{catalog, sql_function};
 use gundb_core::SiteId;
 use gundb_core::health::{Check, Code, Finding, Problem, Status};
-use gundb_core::quantity;
 use gundb_core::tracked::Loss;
 use pgrx::pg_sys;
 use std::collections::{BTreeMap, BTreeSet};
@@ -156,8 +155,7 @@ fn problems(
     sequence_problems(tracked, &label, found)?;
     let others = tracked.declarations.layouts(tracked.declarations.origin).map(|(site, _)| *site);
     if catalog::has_peered()? || others.chain(clock.iter().map(|head| head.site)).any(|site| !own.contains(&site)) {
-        found.extend(orphans(tracked, &label)?);
-        found.extend(scopes::strays::problem(tracked, &label)?);
+        found.append(&mut orphans::health::problems(tracked, &label)?);
     }
     Ok(())
 }
@@ -272,21 +270,4 @@ fn sequence_problems(tracked: &Tracked, label: &str, found: &mut Vec<Problem>) -
         }
     }
     Ok(())
-}
-
-fn orphans(tracked: &Tracked, label: &str) -> Result<Option<Problem>> {
-    let list = format!("SELECT * FROM gundb.orphans({});", catalog::quote_literal(label));
-    Ok(match catalog::count_orphans(tracked.table)? {
-        Some(0) => None,
-        Some(count) => {
-            let rows = quantity(count, "row");
-            let place = if tracked.is_divided() { " at the sites of their scopes" } else { "" };
-            let message = format!("A foreign key of {label} is broken in {rows}{place}, so a dump cannot restore it.");
-            let lead = "Unless the parent is in gundb.pending, revert its delete, or change or forget the rows that this lists:";
-            Some(Problem::warning(Code::Orphans, message).figure("rows", count).command(lead, list))
-        }
-        None => {
-            Some(Problem::note(format!("Table {label} is too large to look for orphans here.")).command("Run", list))
-        }
-    })
 }

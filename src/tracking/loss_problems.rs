@@ -27,7 +27,7 @@ const ROWS_MAX: i64 = 20;
 /// Returns the problems of the wanted losses in all tables.
 pub fn all(is_wanted: impl Fn(&Loss) -> bool) -> Result<Vec<Problem>> {
     let mut found = Vec::new();
-    for losses in catalog::losses()?.iter().filter(|losses| is_wanted(&losses.loss)) {
+    for losses in catalog::loss_counts()?.iter().filter(|losses| is_wanted(&losses.loss)) {
         if !partition::try_lock(losses.table, AccessShareLock) {
             found.push(Problem::locked(format!("Table {} is locked.", catalog::quoted_table(losses.table)?)));
         } else if let Some(tracked) = table::find(losses.table)? {

@@ -39,6 +39,7 @@
 //! | `conflicts`, `overlaps` | writes that lost; transactions that overlap |
 //! | `conflict_health`, `health` | the health checks `conflicts` and `tables` |
 //! | `losses`, `loss_problems` | the conflicts of which health warns; its words for them |
+//! | `orphans` | rows whose parent is missing |
 //! | `moves` | rows that change their key, scope or partition |
 //! | `followers` | warnings and advice where a schema travels |
 //! | `check`, `mend`, `lookup` | steps of the self-check; ending its differences; rows by key and by block |
@@ -85,6 +86,7 @@ mod migration;
 pub mod moves;
 mod once;
 pub mod options;
+pub mod orphans;
 mod overlaps;
 pub mod part;
 pub mod partitions;

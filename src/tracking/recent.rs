@@ -17,7 +17,7 @@ use gundb_core::Hlc;
 use gundb_core::fold::{Causality, EventPosition};
 use gundb_core::tracked::{Action, Change, DELETED, UPDATED};
 use pgrx::pg_sys::Oid;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Number of events from which a search for the recent ones pays, which looks at each lane. Tests search with fewer.
 const MANY: usize = if cfg!(debug_assertions) { 4 } else { 32 };
@@ -135,18 +135,17 @@ impl Histories<'_> {
         Ok(is_enough.then_some(changes))
     }
 
-    /// Returns whether the last updates of a column in two runs give it one number. Only the value before them tells
-    /// whether that is a conflict.
+    /// Returns whether updates of two runs give a column one number. Only the value before them tells whether that is a
+    /// conflict. Of a quiet column, only the last update of each run counts.
     fn have_same_number(&self, updates: &[Change]) -> bool {
-        let mut last = BTreeMap::<&str, BTreeMap<_, _>>::new();
-        for change in updates {
-            for (column, value) in change.write().iter().flat_map(|write| &write.values) {
-                last.entry(column).or_default().insert((change.mark.site, change.mark.lane.run()), value);
-            }
-        }
-        last.values().any(|of_runs| {
-            let numbers = || of_runs.values().filter(|value| matches!(value, gundb_core::Json::Number(_)));
-            numbers().enumerate().any(|(at, one)| numbers().take(at).any(|other| other == one))
+        let (mut runs, mut quiet) = (BTreeMap::new(), BTreeSet::new());
+        updates.iter().rev().any(|change| {
+            let run = (change.mark.site, change.mark.lane.run());
+            change.write().iter().flat_map(|write| &write.values).any(|(column, value)| {
+                let gundb_core::Json::Number(number) = value else { return false };
+                (!self.tracked.is_quiet(column) || quiet.insert((column, run)))
+                    && *runs.entry((column, number.as_str())).or_insert(run) != run
+            })
         })
     }
 

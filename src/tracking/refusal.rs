@@ -120,6 +120,10 @@ fn objection_to_key(facts: &Trackable, label: &str) -> Option<(String, String)> 
         };
         return Some((why.to_owned(), format!("ALTER TABLE {label} {change};")));
     }
+    if let Some(name) = &facts.unvalidated_key {
+        let why = "a column of its key is NOT NULL NOT VALID, so old rows may have no key";
+        return Some((why.to_owned(), format!("ALTER TABLE {label} VALIDATE CONSTRAINT {name};")));
+    }
     if facts.key_has_period {
         let hint = "Make that constraint UNIQUE, and add a primary key of text, integer or uuid.";
         return Some(("its primary key compares periods by WITHOUT OVERLAPS".to_owned(), hint.to_owned()));

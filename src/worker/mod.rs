@@ -49,6 +49,7 @@ pub mod launcher;
 mod migrations;
 mod migrator;
 mod notices;
+mod orphans;
 mod peers;
 mod probes;
 mod reviews;
@@ -185,6 +186,7 @@ fn work(mine: &Database) -> Result<bool> {
     let (mut reviews, mut self_check) = (reviews::Reviews::new(), self_check::SelfCheck::new());
     let mut health = health::HealthChecks::default();
     let mut rules = rules::RuleChecks::new(Instant::now());
+    let mut orphans = orphans::Orphans::new(Instant::now());
     let mut probes = probes::Probes::default();
     let mut callers = callers::Callers::new(Instant::now());
     let mut waiting_tables = waiting_tables::WaitingTables::default();
@@ -225,6 +227,7 @@ fn work(mine: &Database) -> Result<bool> {
             waiting_tables.news(now, &streams);
             migrations.news(now, &streams);
             upkeep.news(&streams);
+            orphans.news(now, &streams);
             deferred.news(mine, now, streams.iter().any(|name| name == SYSTEM_STREAM));
         }
         let steps_in = migrations.run_due(now, mine.peers_generation())?;
@@ -234,8 +237,12 @@ fn work(mine: &Database) -> Result<bool> {
         let touched = key_blocks.take_touched();
         reviews.news(now, &touched.streams);
         rules.news(!touched.streams.is_empty(), touched.has_options);
+        if !touched.streams.is_empty() {
+            orphans.tables_touched();
+        }
         upkeep.run_due(mine)?;
         let tidy_in = packing.run_due()?.min(reviews.run_due()?).min(self_check.run_due()?).min(rules.run_due(now)?);
+        let tidy_in = tidy_in.min(orphans.run_due()?);
         let probes_in = probes.run_due(mine.peers_generation(), &mut peers, &mut notices)?;
         let callers_in = callers.run_due(mine, &mut notices)?;
         let more = peers.run_due(mine, &mut notices, || mine.is_called() && Instant::now() >= tell_at)?;

@@ -12,6 +12,8 @@ const WHAT: &str = "review the keys with conflicts";
 /// Pause between reviews, and before the first.
 const EVERY: Duration = Duration::from_secs(600);
 const FIRST: Duration = Duration::from_secs(120);
+/// Pause between two reviews that are brought forward.
+const SEARCH_AGAIN: Duration = Duration::from_secs(2);
 /// Pause after a count that has failed.
 const RETRY_AFTER: Duration = Duration::from_secs(2);
 /// The pause after a step is this many times as long as the step.
@@ -22,6 +24,8 @@ pub struct Reviews {
     at: Instant,
     count_at: Option<Instant>,
     rested: Instant,
+    /// Time before which no review is brought forward for tables that lack their search.
+    search_at: Instant,
     /// Streams with events since the last count began.
     streams: BTreeSet<String>,
     /// The review of everything and the count, if they are under way. They take turns.
@@ -32,7 +36,15 @@ pub struct Reviews {
 impl Reviews {
     pub fn new() -> Reviews {
         let (now, streams) = (Instant::now(), BTreeSet::new());
-        Reviews { at: now + FIRST, count_at: None, rested: now, streams, under_way: [None, None], is_counting: false }
+        Reviews {
+            at: now + FIRST,
+            count_at: None,
+            rested: now,
+            search_at: now,
+            streams,
+            under_way: [None, None],
+            is_counting: false,
+        }
     }
 
     /// Schedules a count in the tables of these streams. The system stream stands for all.
@@ -67,6 +79,10 @@ impl Reviews {
         if count.is_none() && self.count_at.take_if(|at| *at <= now).is_some() {
             *count = chore(WHAT, || Review::of_news(&core::mem::take(&mut self.streams)))?;
             has_failed = count.is_none();
+            // Health does not know until restored tables are searched, or those of an earlier version.
+            if whole.is_none() && self.search_at <= now && chore(WHAT, Review::is_overdue)? == Some(true) {
+                (self.at, self.search_at) = (now, now + SEARCH_AGAIN);
+            }
         }
         self.is_counting = whole.is_none() || count.is_some() && !self.is_counting;
         let next = if self.is_counting { count } else { whole };

@@ -17,6 +17,7 @@ use crate::worker::event_loop;
 use crate::worker::transaction::{TransactionError, transaction};
 use core::ffi::c_int;
 use gundb_core::forget::DAY_MS;
+use gundb_core::tracked::Breaches;
 use pgrx::pg_sys::{Datum, Oid};
 use std::time::{Duration, Instant};
 
@@ -112,7 +113,7 @@ fn check_all() -> Result<()> {
             break;
         }
         chore(WHAT, || {
-            catalog::record_rule(&rule, outcome.as_ref().copied().map_err(String::as_str))?;
+            catalog::record_rule(&rule, outcome.as_ref().map_err(String::as_str))?;
             // A table that the query names may have been renamed, or created by now.
             let failing = outcome.as_ref().is_err_and(|why| why != PENDING).then(|| table::find(rule.table));
             failing.transpose()?.flatten().map_or(Ok(()), |tracked| rules::derive(&tracked))
@@ -128,8 +129,8 @@ fn are_tables_joining() -> Result<bool> {
     Ok(tracked.iter().any(|(_, stream)| is_blank(stream)) || !catalog::waiting_tables()?.is_empty())
 }
 
-/// Returns the number of rows that break a rule, or the reason why it is not known.
-fn check(rule: &Rule) -> core::result::Result<i64, String> {
+/// Returns the rows that break a rule, or the reason why they are not known.
+fn check(rule: &Rule) -> core::result::Result<Breaches, String> {
     let outcome = transaction(|| {
         if catalog::has_late_rows()? {
             return Ok(None);
@@ -137,12 +138,12 @@ fn check(rule: &Rule) -> core::result::Result<i64, String> {
         let _limited = GucGuard::new(c"lock_timeout", c"500ms");
         // SAFETY: PostgreSQL has registered the timeout for this process.
         unsafe { enable_timeout_after(STATEMENT_TIMEOUT, settings::rule_timeout_ms()) };
-        catalog::count_breaches(rule.table, &rule.query, true).map(Some)
+        catalog::find_breaches(rule.table, &rule.query, true).map(Some)
     });
     // SAFETY: as above.
     unsafe { disable_timeout(STATEMENT_TIMEOUT, false) };
     match outcome {
-        Ok(count) => count.ok_or_else(|| PENDING.to_owned()),
+        Ok(found) => found.ok_or_else(|| PENDING.to_owned()),
         Err(error) if error.is_cancel() => Err("it takes longer than gundb.rule_timeout".to_owned()),
         Err(error) if error.sqlstate.as_bytes() == state::LOCK_NOT_AVAILABLE => Err(PENDING.to_owned()),
         // Errors of other classes may quote values, which could not be forgotten.

@@ -117,7 +117,7 @@ class Crate:
                     found[name].setdefault(definer, set()).add(path[-1])
         return found
 
-    def definer(self, module: Name, path: Name, depth: int = 0) -> Name | None:
+    def definer(self, module: Name, path: Name, met: frozenset[tuple[Name, Name]] = frozenset()) -> Name | None:
         """Returns the module that defines the item at a path; None for a module itself, and for items of other crates."""
         if path[0] in ("crate", "$crate"):
             module, path = (), path[1:]
@@ -125,16 +125,17 @@ class Crate:
             module, path = (module if path[0] == "self" else module[:-1]), path[1:]
         while path and (*module, path[0]) in self.modules:
             module, path = (*module, path[0]), path[1:]
-        if not path or depth > len(self.modules):
+        if not path or (module, path) in met:
             return None
+        met |= {(module, path)}
         here = self.modules[module]
         if path[0] in here.items:
             return module
         if not module and path[0] in self.macros:
             return self.macros[path[0]]
         if path[0] in here.uses and here.uses[path[0]] != path[:1]:
-            return self.definer(module, here.uses[path[0]] + path[1:], depth + 1)
-        found = (self.definer(module, glob + path, depth + 1) for glob in here.globs)
+            return self.definer(module, here.uses[path[0]] + path[1:], met)
+        found = (self.definer(module, glob + path, met) for glob in here.globs)
         return next((definer for definer in found if definer is not None), None)
 
 

@@ -302,7 +302,7 @@ fn long_work_draws_a_bar_at_a_terminal_and_nowhere_else() {
     store.says(&["init", "--name", "boat"]);
     store.says(&["stream", "create", "s"]);
     let rows = directory.path().join("rows.csv");
-    let lines: String = (0..8_000).map(|n| format!("k{},{n}\n", n % 500)).collect();
+    let lines: String = (0..32_000).map(|n| format!("k{},{n}\n", n % 500)).collect();
     std::fs::write(&rows, format!("k,n\n{lines}")).unwrap();
     let rows = rows.to_str().unwrap();
     // Only the progress bar clears its line.
@@ -311,8 +311,8 @@ fn long_work_draws_a_bar_at_a_terminal_and_nowhere_else() {
     let shown = at_a_terminal(&store, &append);
     assert!(has_bar(&shown) && shown.contains("appending"), "{shown:?}");
     // The bar is gone before the result is printed.
-    assert!(shown.trim_end().ends_with("8000 events appended, 0 already stored"), "{shown:?}");
-    let sum = r#"{"n": {"fold": "sum", "value": "n"}}"#;
+    assert!(shown.trim_end().ends_with("32000 events appended, 0 already stored"), "{shown:?}");
+    let sum = r#"{"n": {"fold": "sum", "value": "n"}, "all": {"fold": "set", "value": "n"}}"#;
     assert!(at_a_terminal(&store, &["view", "create", "v", "s", sum]).contains("building"));
     // There is no bar with `--json`, or if the output is not a terminal.
     let shown = at_a_terminal(&store, &["--json", "view", "rebuild", "v"]);

@@ -195,6 +195,6 @@ fn drop_keys<B: Backend>(site: &mut B, stream: StreamId, members: &Members) -> R
     site.change_stream(stream, |log, _| {
         let mut requests = B::requests(log, members)?;
         requests.retain(|request| request.first.dot.stream == stream && members.are_done_with_key(request));
-        requests.iter().try_for_each(|request| forget::drop_keys(log, request))
+        requests.iter().try_for_each(|request| members.drop_key(log, request))
     })
 }

@@ -24,6 +24,8 @@ pub struct Move {
     pub delete_id: Uuid,
     pub insert_id: Uuid,
     to: Place,
+    /// The counters of other sites in the row's series.
+    counters: Vec<(String, Json)>,
     clashes: Vec<LostValue>,
 }
 
@@ -39,17 +41,17 @@ impl Move {
     /// Raises an error if the move would lose values, or replace another row.
     pub fn begin(from: &Place, to: Place) -> Result<Move> {
         refuse_pending(&to)?;
-        refuse_unknown_columns(from)?;
+        let counters = values_beyond_row(from)?;
         let [delete_id, insert_id] = paired_ids(Uuid::from_bytes(random::uuid_v7(run::next_stamp()?)?));
-        Ok(Move { delete_id, insert_id, to, clashes: open_clashes(from)? })
+        Ok(Move { delete_id, insert_id, to, counters, clashes: open_clashes(from)? })
     }
 
-    /// Puts the values of open clashes back into the insert. Returns the events that take them out again, so that the
-    /// clashes stay open at the new place.
-    pub fn restate_clashes(&self, insert: &mut RowEvent) -> Result<Vec<RowEvent>> {
-        let parsed = (!self.clashes.is_empty()).then(|| Json::parse(&insert.data, UNLIMITED));
+    /// Adds to the insert what the row does not show: counters, and the values of open clashes. Returns the events that
+    /// take the latter out again, so that the clashes stay open at the new place.
+    pub fn complete(&self, insert: &mut RowEvent) -> Result<Vec<RowEvent>> {
+        let parsed = (self.clashes.len() + self.counters.len() > 0).then(|| Json::parse(&insert.data, UNLIMITED));
         let Some(Ok(Json::Object(data))) = parsed else { return Ok(Vec::new()) };
-        let (mut values, mut yields) = (data.entries().to_vec(), Vec::new());
+        let (mut values, mut yields) = ([data.entries(), &self.counters].concat(), Vec::new());
         for LostValue { property, lost, shown, constraint } in &self.clashes {
             // A move that writes the column settles the clash.
             let Some((_, value)) = values.iter_mut().find(|(name, value)| name == property && value == shown) else {
@@ -91,7 +93,8 @@ fn refuse_pending(Place { part, key }: &Place) -> Result<()> {
         .into())
 }
 
-fn refuse_unknown_columns(Place { part, key }: &Place) -> Result<()> {
+/// Returns the counters of other sites in a row's events. Raises an error for values of columns that this site lacks.
+fn values_beyond_row(Place { part, key }: &Place) -> Result<Vec<(String, Json)>> {
     let is_known = |property: &str| {
         part.all_columns().any(|column| column.property == property)
             || part.dropped_properties().any(|it| it == property)
@@ -99,28 +102,23 @@ fn refuse_unknown_columns(Place { part, key }: &Place) -> Result<()> {
     let mut declared =
         part.declarations.layouts(part.declarations.origin).flat_map(|(_, layout)| layout.columns.values());
     if part.options().series.is_none() && declared.all(|property| is_known(property)) {
-        return Ok(());
+        return Ok(Vec::new());
     }
-    let unknown = with_histories(part, Visibility::Latest, |histories| {
+    let values = with_histories(part, Visibility::Latest, |histories| {
         let history = histories.of(key)?;
-        let mut cells = history.row().unwrap_or_default().cells.into_iter();
-        let first = |property: &str| part.first_values.get(property).unwrap_or(&Json::Null);
-        let is_shared = |property: &str| part.declarations.knows(property) || column_of(part, property).is_some();
-        let lost = cells.find(|(it, cell)| !is_known(it) && is_shared(it) && *cell.value() != *first(it));
-        Ok(lost.map(|(property, _)| property.to_owned()))
+        let cells = history.row().unwrap_or_default().cells.into_iter().filter(|(property, _)| !is_known(property));
+        Ok(Vec::from_iter(cells.map(|(property, cell)| (property.to_owned(), cell.value().into_owned()))))
     })?;
-    let Some(property) = unknown else { return Ok(()) };
-    let (detail, hint) = match column_of(part, &property) {
-        Some(series) => (
-            format!("The counter of another site in \"{}\" would begin again.", series.name),
-            "Insert a new row instead.",
-        ),
-        None => (
-            format!("The row would lose its value of \"{property}\", which this site lacks."),
-            "Run the missing migration first.",
-        ),
+    let (counters, others): (Vec<_>, Vec<_>) =
+        values.into_iter().partition(|(property, _)| column_of(part, property).is_some());
+    let is_lost = |(property, value): &&(String, Json)| {
+        part.declarations.knows(property) && value != part.first_values.get(property).unwrap_or(&Json::Null)
     };
-    Err(refusal(part)?.detail(detail).hint(hint).into())
+    let Some((property, _)) = others.iter().find(is_lost) else { return Ok(counters) };
+    Err(refusal(part)?
+        .detail(format!("The row would lose its value of \"{property}\", which this site lacks."))
+        .hint("Run the missing migration first.")
+        .into())
 }
 
 fn open_clashes(Place { part, key }: &Place) -> Result<Vec<LostValue>> {

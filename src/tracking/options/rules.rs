@@ -31,7 +31,7 @@ pub fn refuse_unfit(tracked: &Tracked, options: &TableOptions) -> Result<()> {
 /// Raises an error unless the text of a rule is a query that the table's owner can plan.
 pub fn refuse_query(table: Oid, name: &str, query: &str) -> Result<()> {
     crate::tracking::refusal::refuse_stranger(table)?;
-    match subtransaction::attempt(|| catalog::count_breaches(table, query, false))? {
+    match subtransaction::attempt(|| catalog::find_breaches(table, query, false))? {
         Err(failure) if ["42", "0A", "22", "25"].iter().any(|class| failure.sqlstate().starts_with(class)) => {
             let message = format!("rule \"{name}\" must be one SELECT that only reads: {}", failure.message());
             failure.free();
@@ -79,12 +79,18 @@ fn queries(tracked: &Tracked, options: &TableOptions) -> Result<Queries> {
 /// Returns the problems of all rules.
 pub fn problems() -> Result<Vec<Problem>> {
     let (mut found, mut waiting) = (Vec::new(), Vec::new());
-    for Rule { table, name, query, counts, checked_ms, obstacle } in catalog::table_rules()? {
+    for Rule { table, name, is_check, query, counts, checked_ms, obstacle } in catalog::table_rules()? {
         let label = catalog::quoted_table(table)?;
         let query = format!("{};", query.trim_end().trim_end_matches(';'));
+        let query = match catalog::qualified_name(table)?.schema {
+            schema if is_check && schema != "public" => {
+                format!("BEGIN; SET LOCAL search_path = {}; {query} COMMIT;", quote_identifier(&schema))
+            }
+            _ => query,
+        };
         if let Some((first, last)) = counts.filter(|(first, last)| last > first) {
             let time = Hlc::new(checked_ms.unwrap_or(0), 0).unwrap_or(Hlc::MIN).time_text();
-            let before = if first > 0 { format!(", and in {first} at its first check") } else { String::new() };
+            let before = if first > 0 { format!(", {first} of them since its first check") } else { String::new() };
             let rows = quantity(last.unsigned_abs(), "row");
             let message = format!("Rule \"{name}\" of {label} was broken in {rows} at {time}{before}.");
             let problem = Problem::warning(Code::RuleBroken, message).about(&label).figure("rows", last.unsigned_abs());

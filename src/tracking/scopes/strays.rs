@@ -1,18 +1,13 @@
 //! *Strays*: children without a foreign key that the sites of their parent do not get.
 
-use crate::catalog::{self, quote_identifier};
+use crate::catalog::{self, Link, quote_identifier};
 use crate::error::Result;
 use crate::pg::call::ret;
 use crate::pg::partition;
 use crate::sql_function;
 use crate::tracking::scopes::children::Family;
 use crate::tracking::table::{self, Tracked};
-use gundb_core::health::{Code, Problem};
-use gundb_core::quantity;
 use pgrx::pg_sys::{AccessShareLock, Datum, Oid};
-
-/// Maximum size of a table that health reads.
-const SCANNED_BYTES_MAX: i64 = 16 << 20;
 
 /// Leads to the query for such rows.
 pub const ADVICE: &str = "Any UPDATE of one of these rows moves it to the scope of the row that it now refers to. If that \
@@ -27,7 +22,7 @@ sql_function! {
             && let Some(family) = unconstrained(&child)?
         {
             let columns = Vec::from_iter(family.referring().map(|column| column.name.as_str())).join(", ");
-            for (key, parent_key) in strays(&child, &family, i64::MAX)?.unwrap_or_default() {
+            for (key, parent_key) in family.kinship()?.strays(&key_of(&child))? {
                 let parent = Datum::from(family.parent.table.to_u32());
                 rows.push(&[ret::text(&key), ret::text(&columns), parent, ret::text(&parent_key)].map(Some));
             }
@@ -36,20 +31,25 @@ sql_function! {
     }
 }
 
-pub fn problem(child: &Tracked, label: &str) -> Result<Option<Problem>> {
+/// Returns the link of a child without a foreign key to its parent, unless the parent is locked.
+pub fn link(child: &Tracked) -> Result<Option<Link>> {
     // Health reports a locked parent by itself.
     let parents = parent_of(child)?.map(partition::tree).transpose()?.unwrap_or_default();
     if !parents.into_iter().all(|one| partition::try_lock(one, AccessShareLock)) {
         return Ok(None);
     }
-    let Some(family) = unconstrained(child)? else { return Ok(None) };
-    let list = format!("SELECT * FROM gundb.orphans({});", catalog::quote_literal(label));
-    let Some(count) = strays(child, &family, SCANNED_BYTES_MAX)?.map(|rows| rows.len() as u64) else {
-        let message = format!("Table {label} is too large to look for parents in other scopes here.");
-        return Ok(Some(Problem::note(message).command("Run", list)));
-    };
-    let message = format!("Table {label} has {} whose parent is in another scope or missing.", quantity(count, "row"));
-    Ok((count > 0).then(|| Problem::warning(Code::Orphans, message).figure("rows", count).command(ADVICE, list)))
+    Ok(unconstrained(child)?.map(|family| Link {
+        child: child.table,
+        parent: family.parent.table,
+        foreign_key: None,
+        by: family.referring().map(|column| column.name.clone()).collect(),
+        to: family.referred().map(|column| column.name.clone()).collect(),
+    }))
+}
+
+/// Returns the query for the strays among the rows `c` that meet a condition.
+pub fn query(child: &Tracked, condition: &str) -> Result<Option<String>> {
+    unconstrained(child)?.map(|family| family.kinship()?.stray_query(&key_of(child), condition)).transpose()
 }
 
 fn parent_of(child: &Tracked) -> Result<Option<Oid>> {
@@ -65,7 +65,6 @@ fn unconstrained(child: &Tracked) -> Result<Option<Family<'_>>> {
     Ok(is_wanted.then_some(family))
 }
 
-fn strays(child: &Tracked, family: &Family, bytes_max: i64) -> Result<Option<Vec<(String, String)>>> {
-    let key = Vec::from_iter(child.key.iter().map(|number| quote_identifier(&child.columns[*number].name)));
-    family.kinship()?.strays(&key, bytes_max)
+fn key_of(child: &Tracked) -> Vec<String> {
+    child.key_names().iter().map(|name| quote_identifier(name)).collect()
 }

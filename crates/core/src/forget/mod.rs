@@ -56,6 +56,7 @@ pub use order::{Order, is_order};
 pub use other_keys::{OtherKey, former_keys, later_key};
 pub use outline::{has_outline, is_blank, outline};
 pub use recall::{RECALLED, Recall, Unanswered};
+pub(crate) use record::Unheard;
 pub use record::{Decision, Obstacle, Progress, Receipt, Record, Request, requests};
 pub use request::{
     EVENTS_MAX, ForgetError, Forgotten, Orders, Target, decide, forget, requests_of, restore, restore_under,

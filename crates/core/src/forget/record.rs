@@ -72,9 +72,21 @@ pub struct Record {
     /// Time of a restore, noted before this site dropped events that tell of it. Only the first order has it.
     #[serde(default)]
     pub restored_ms: Option<u64>,
+    /// Sites that were retired before they had the order, with the numbers of their events in the stream when the order
+    /// lost its key. Only the first order has them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) unheard: Vec<Unheard>,
     /// True once the transactions that were open then have ended, and their events are hidden too.
     pub is_settled: bool,
     pub(crate) is_destroyed: bool,
+}
+
+/// A site that may still bring events about the key of a request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Unheard {
+    #[serde(with = "as_text")]
+    pub site: SiteId,
+    pub events: u64,
 }
 
 /// The result of a request at one site.
@@ -97,6 +109,8 @@ pub enum Obstacle {
     Peers(Vec<String>),
     /// Stored parts of a transaction of the stream, which may have events of the key.
     Parts,
+    /// Events that have arrived and wait, and may have the content.
+    Waiting,
     /// Lanes of the stream wait at a gap, and may have the first order, which alone names some events.
     Gap,
 }
@@ -204,6 +218,8 @@ pub struct Request {
     pub obstacle: Option<Obstacle>,
     /// State of the request in the kept states of views, which only that function looks at.
     pub(crate) kept: Progress,
+    /// A retired site whose events have come after the key was removed. Only that function looks for it too.
+    pub(crate) returned: Option<SiteId>,
 }
 
 impl Request {
@@ -224,7 +240,7 @@ impl Request {
             Some(Obstacle::Consumers(_)) if self.recorded() == Progress::Destroyed => Progress::Unread,
             Some(Obstacle::Peers(_)) if self.recorded() == Progress::Destroyed => Progress::Unanswered,
             Some(Obstacle::Gap) => Progress::LateEvents,
-            Some(Obstacle::Parts) => Progress::OpenTransaction,
+            Some(Obstacle::Parts | Obstacle::Waiting) => Progress::OpenTransaction,
             _ => Progress::Destroyed,
         })
     }
@@ -291,6 +307,7 @@ pub fn requests(mut records: Vec<Record>) -> Vec<Request> {
             spared: BTreeSet::new(),
             obstacle: None,
             kept: Progress::Destroyed,
+            returned: None,
         };
         requests.entry((record.dot.stream, record.request)).or_insert_with(new).records.push(record);
     }

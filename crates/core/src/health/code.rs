@@ -90,6 +90,7 @@ codes! {
     ViewSuspect = "view_suspect", "A view may lack events";
     ViewOutdated = "view_outdated", "A view does not use the current upcasts";
     ViewZoneOutdated = "view_zone_outdated", "The rules of a view's time zone have changed";
+    ViewIncomplete = "view_incomplete", "A view of a history lacks values of its table";
     SharedViewDiffers = "shared_view_differs", "A shared view differs from its current version";
 
     // Tracked tables.
@@ -113,6 +114,7 @@ codes! {
     OldStreamHeld = "old_stream_held", "A table has gained scopes, but its old stream is still in use";
     ScopesBypassed = "scopes_bypassed", "A site writes a table without its scopes";
     SiteOutdated = "site_outdated", "A site runs a version that does not protect moves";
+    MigrationRunTwice = "migration_run_twice", "A migration of data has run at two sites";
     ColumnMissing = "column_missing", "A table lacks columns that another site has";
     ColumnSwapped = "column_swapped", "A name stands for different columns at two sites";
     ColumnReplaced = "column_replaced", "A column was replaced at another site";
@@ -188,6 +190,7 @@ codes! {
     DeviceReplaced = "device_replaced", "A replaced device is still admitted";
     RevocationIgnored = "revocation_ignored", "A revocation by another site does not count";
     RevocationUnheard = "revocation_unheard", "Some sites have not heard of a revocation";
+    RevokedEvents = "revoked_events", "Events of a revoked site need a look";
     ParcelsInClear = "parcels_in_clear", "Parcels are not encrypted";
     SignaturesMissing = "signatures_missing", "Stored events lack their signatures";
     EventsUnsigned = "events_unsigned", "Events have come without a signature that counts";

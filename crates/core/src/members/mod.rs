@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `acknowledgement` | the event, and when one is due |
 //! | `recalls` | members that do not get the stream of an order |
+//! | `returned` | events of retired sites that come after an order has lost its key |
 //! | `obstacles` | requests as they stand now, with the readers that may have their content |
 //! | `moved_values` | values that an order drops because its site lacked an upcast |
 //! | `receipt` | events and time of destruction at each site |
@@ -23,6 +24,7 @@ mod recalls;
 mod receipt;
 mod restored;
 mod retirement;
+mod returned;
 mod stability;
 mod standing;
 mod strangers;
@@ -44,7 +46,7 @@ pub use receipt::ReceiptLine;
 pub use restored::state_and_reason;
 pub use retirement::{Retirement, SITE_RETIRED, retired};
 pub use stability::Stability;
-pub use standing::ErasureState;
+pub use standing::{DECLARED, ErasureState};
 
 /// Facts about other sites that are not in their events.
 #[derive(Debug, Clone, Default)]

@@ -1,9 +1,14 @@
 //! Requests as they stand now: records say only what upkeep last found, and know nothing of copies outside the stream.
 
+use std::collections::BTreeSet;
+
+use uuid::Uuid;
+
 use super::Members;
-use crate::forget::{Decision, Log, Obstacle, Progress, Request, late_dots, requests};
+use super::returned::returned;
+use crate::forget::{Decision, Log, Obstacle, Progress, Request, is_order, is_shortened, late_dots, requests};
 use crate::sync::transfer::Transfers;
-use crate::{Clock, Dot, StreamId};
+use crate::{Clock, Dot, Event, StreamId};
 
 /// Holders of copies that write no acknowledgements: readers that this site has given events to, and its own transfers.
 #[derive(Debug, Clone, Default)]
@@ -14,6 +19,8 @@ pub struct Readers {
     pub unanswered_peers: Vec<(String, Vec<StreamId>)>,
     /// The unfinished transfers with each peer.
     pub transfers: Vec<Transfers>,
+    /// Stream, key and id of each event that has arrived, and waits.
+    pub waiting: Vec<(StreamId, Option<String>, Uuid)>,
 }
 
 impl Members {
@@ -27,8 +34,10 @@ impl Members {
             request.spared = self.spared(log, request)?;
             // Whoever began to read afterwards has got nothing.
             if !self.has_reported_destroyed(request) {
-                request.obstacle = readers.obstacle(request);
+                request.obstacle =
+                    readers.obstacle(request).or(readers.has_waiting(log, request)?.then_some(Obstacle::Waiting));
             }
+            request.returned = returned(log, request)?;
             let first = &request.first;
             if first.id != first.request
                 && first.decision != Some(Decision::Approve)
@@ -53,6 +62,23 @@ impl Members {
 }
 
 impl Readers {
+    /// Takes note of events that wait.
+    pub fn add_waiting<'a>(&mut self, events: impl IntoIterator<Item = &'a Event>) {
+        let whole = events.into_iter().filter(|event| !is_order(event) && !is_shortened(event));
+        self.waiting.extend(whole.map(|event| (event.dot.stream, event.key.clone(), event.id)));
+    }
+
+    /// Returns true if a waiting event has the key of a request, or an id that it names.
+    fn has_waiting<L: Log>(&self, log: &L, Request { first, records, .. }: &Request) -> Result<bool, L::Error> {
+        let of_stream = || self.waiting.iter().filter(|(stream, ..)| *stream == first.dot.stream);
+        if of_stream().any(|(_, key, _)| key.is_some() && *key == first.key) {
+            return Ok(true);
+        }
+        let ids = of_stream().map(|(.., id)| *id).collect::<BTreeSet<_>>();
+        let names = if ids.is_empty() { Vec::new() } else { log.names(first.dot.stream, &ids)? };
+        Ok(names.iter().any(|(_, order)| records.iter().any(|record| record.id == *order)))
+    }
+
     fn obstacle(&self, Request { first, records, .. }: &Request) -> Option<Obstacle> {
         let has_copies = |position: &Clock| {
             records.iter().flat_map(|record| &record.firsts).any(|dot| position.covers(dot))

@@ -12,6 +12,9 @@ const OVERDUE_DAYS: u64 = 21;
 /// The first version that carries out orders.
 const FORGETS_SINCE: [u32; 3] = [0, 3, 3];
 
+/// Remark for a table in [`Obstacle::Tables`] whose rows refer only by the option `references`.
+pub const DECLARED: &str = " (by a declared reference)";
+
 /// State of a request at a site, as far as it is known here.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ErasureState {
@@ -82,7 +85,7 @@ impl ErasureState {
                 Progress::Stopped | Progress::Untrusted | Progress::Altered | Progress::PartlyRestored,
             ) => "stopped",
             ErasureState::Heard(Progress::Waiting | Progress::OpenTransaction)
-            | ErasureState::HeldUp(Obstacle::Parts) => "hidden",
+            | ErasureState::HeldUp(Obstacle::Parts | Obstacle::Waiting) => "hidden",
             _ => "open",
         }
     }
@@ -138,6 +141,7 @@ impl Obstacle {
                 format!("a courier may bring the events to {}, which has never answered", names.join(", "))
             }
             Obstacle::Gap => "a part of the order may wait behind a gap; see the check retention".to_owned(),
+            Obstacle::Waiting => "events with the content have arrived, and are pending".to_owned(),
             Obstacle::Parts => "a transaction of the stream has partly arrived, and may have the key".to_owned(),
         }
     }
@@ -221,6 +225,14 @@ impl Members {
     fn incomplete_order(&self, request: &Request, tool: Tool, name: impl Fn(SiteId) -> String) -> Option<Problem> {
         let id = request.first.request;
         let is_own = request.first.dot.site == self.own;
+        if let Some(site) = request.returned {
+            let message = format!(
+                "Events of {} have come after order {id} had lost its key, and may be about the same person.",
+                name(site)
+            );
+            let problem = Problem::warning(Code::OrderIncomplete, message).about(id.to_string());
+            return Some(problem.command("Give the order again. Then run", approve_command(id, tool)));
+        }
         self.standings(request).find_map(|(site, standing, _)| {
             let problem = || {
                 let reason = standing.reason().unwrap_or_default();
@@ -230,10 +242,17 @@ impl Members {
             let approve_after = |text: &str| Some(problem().command(text, approve_command(id, tool)));
             match standing {
                 ErasureState::HeldUp(Obstacle::Tables(_)) | ErasureState::Heard(Progress::Referred) => {
-                    Some(problem().advise(
-                        "At that site, gundb.orphans lists the rows, and gundb.forget_all removes them. \
-                         In a detached partition, DELETE the row.",
-                    ))
+                    let problem = problem().advise(
+                        "At that site, gundb.forget_preview lists the rows, and gundb.forget_all removes them. If the \
+                         order is for one scope only, name that scope's stream. In a detached partition, DELETE the row.",
+                    );
+                    let is_declared = standing.reason().is_some_and(|reason| reason.contains(DECLARED));
+                    let lead = "Forget the rows of a declared reference by their keys. To keep them, run";
+                    Some(if is_declared { problem.command(lead, approve_command(id, tool)) } else { problem })
+                }
+                ErasureState::HeldUp(Obstacle::Waiting) => {
+                    let lead = "Bring what they wait for, or dismiss them. This says how:";
+                    Some(problem().command(lead, tool.list("pending", "pending")))
                 }
                 ErasureState::Unmatched if is_own && site == self.own => {
                     approve_after("If the key was misspelt, forget the right one. Then run")
@@ -297,7 +316,9 @@ fn own_standing(request: &Request) -> ErasureState {
         (Progress::Unread | Progress::Unanswered | Progress::Referred, Some(obstacle)) => {
             ErasureState::HeldUp(obstacle.clone())
         }
-        (Progress::OpenTransaction, Some(Obstacle::Parts)) => ErasureState::HeldUp(Obstacle::Parts),
+        (Progress::OpenTransaction, Some(obstacle @ (Obstacle::Parts | Obstacle::Waiting))) => {
+            ErasureState::HeldUp(obstacle.clone())
+        }
         (Progress::LateEvents, Some(Obstacle::Gap)) => ErasureState::HeldUp(Obstacle::Gap),
         (progress, _) => ErasureState::of(request, progress),
     }

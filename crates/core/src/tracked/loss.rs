@@ -72,14 +72,12 @@ impl<'c, C: Causality> History<'c, C> {
             let values = change.write().into_iter().flat_map(|write| &write.values);
             for (column, value) in values.filter(|(column, _)| is_amount(column)) {
                 let value_of = |one: &Change| one.write().and_then(|write| write.value(column)).cloned();
-                let changes_it =
-                    |one: &Change| self.number_before(&fold, column, one) != value_of(one).as_ref().and_then(number);
-                let is_lost = |other: &Change| match value_of(other).as_ref() == Some(value) {
-                    true => changes_it(other) && changes_it(change),
-                    false => !is_tied(column) || changes_it(other),
-                };
+                let before = |one: &Change| self.number_before(&fold, column, one);
+                let differs = |one: &Change| before(one).is_some_and(|before| Some(before) != number(value));
+                let is_lost =
+                    |other: &Change| value_of(other).as_ref() != Some(value) || differs(other) && differs(change);
                 let earlier = written.entry(column).or_default();
-                let lost = earlier.take_unknown(change, &knew, |_| true).into_iter().filter(|other| is_lost(other));
+                let lost = earlier.take_unknown(change, &knew, is_lost).into_iter();
                 found.extend(lost.map(|other| RowConflict {
                     kind: ConflictKind::Overlap,
                     column: Some(column),
@@ -88,7 +86,8 @@ impl<'c, C: Causality> History<'c, C> {
                     other,
                     other_value: value_of(other).unwrap_or(Json::Null),
                 }));
-                if number(value).is_some() && !is_time(column, value, change) {
+                let is_repeated = || is_tied(column) && before(change) == number(value);
+                if number(value).is_some() && !is_time(column, value, change) && !is_repeated() {
                     earlier.push(change);
                 }
             }

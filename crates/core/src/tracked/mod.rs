@@ -12,6 +12,7 @@
 //! | `overlap` | transactions that one server would have ordered |
 //! | `loss` | conflicts of which a person must be told |
 //! | `moves` | rows that change their key or scope |
+//! | `breach` | rows that break a declared rule, and are accepted |
 //! | `clash` | two rows with one unique value: which gives way, and how |
 //! | `cut` | cuts of the history, and the rows that they carry |
 //! | `carry` | the carried row of a key; the changes that count under a cut |
@@ -25,6 +26,7 @@
 //! | `options` | the options of a table |
 //! | `schema` | the site that begins the tables of a schema, and the step for each table |
 
+mod breach;
 mod carry;
 mod change;
 mod clash;
@@ -46,6 +48,7 @@ mod slip;
 mod stage;
 mod unique;
 
+pub use breach::Breaches;
 pub use carry::Carry;
 pub use change::{Action, Change, Clash, Write};
 pub use clash::{

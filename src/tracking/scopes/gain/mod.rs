@@ -18,5 +18,5 @@ mod late;
 mod leftovers;
 pub mod old_stream;
 mod placement;
-mod search;
+pub mod search;
 pub mod switch;

@@ -1,0 +1,39 @@
+-- ====================================================================================================================
+-- gundb: what the worker has found of lost writes, orphans and broken rules
+-- ====================================================================================================================
+
+ALTER TABLE gundb.contested ADD losses text[];
+COMMENT ON COLUMN gundb.contested.losses IS 'Kinds of the row''s open conflicts that are no ordinary merging, each as JSON.';
+
+CREATE TABLE gundb.losses_watched (
+    since timestamptz NOT NULL
+);
+ALTER TABLE gundb.losses_watched REPLICA IDENTITY FULL;
+COMMENT ON TABLE gundb.losses_watched IS
+    'Times at which this database, or one that it was restored from, got a version that warns of lost numbers. Those '
+    'lost before the first of these times are only counted.';
+SELECT pg_catalog.pg_extension_config_dump('gundb.losses_watched', '');
+INSERT INTO gundb.losses_watched VALUES (pg_catalog.clock_timestamp());
+
+CREATE TABLE gundb.orphan_count (
+    child       oid         NOT NULL,
+    foreign_key oid         NOT NULL,
+    orphans     bigint      NOT NULL,
+    walked      timestamptz,
+    PRIMARY KEY (child, foreign_key)
+);
+COMMENT ON TABLE gundb.orphan_count IS
+    'Orphans that the worker has found in large tables, and when it last read all rows. foreign_key is 0 for a child '
+    'of scopes that has none. To read it, query gundb.health.';
+
+CREATE TABLE gundb.accepted_breach (
+    relation regclass NOT NULL,
+    name     text     NOT NULL,
+    is_check boolean  NOT NULL,
+    digests  bigint[] NOT NULL,
+    PRIMARY KEY (relation, name, is_check)
+);
+COMMENT ON TABLE gundb.accepted_breach IS
+    'Digests of the rows that have broken a rule of gundb.table_rule at each check since its first.';
+SELECT pg_catalog.pg_extension_config_dump('gundb.accepted_breach',
+    'WHERE EXISTS (SELECT FROM pg_catalog.pg_class c WHERE c.oid = relation)');
