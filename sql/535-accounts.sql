@@ -6,12 +6,13 @@ ALTER TABLE gundb.contested ADD losses text[];
 COMMENT ON COLUMN gundb.contested.losses IS 'Kinds of the row''s open conflicts that are no ordinary merging, each as JSON.';
 
 CREATE TABLE gundb.losses_watched (
-    since timestamptz NOT NULL
+    since timestamptz NOT NULL,
+    held  gundb.clock
 );
 ALTER TABLE gundb.losses_watched REPLICA IDENTITY FULL;
 COMMENT ON TABLE gundb.losses_watched IS
     'Times at which this database, or one that it was restored from, got a version that warns of lost numbers. Those '
-    'lost before the first of these times are only counted.';
+    'lost before the first of these times are only counted. held: the events that it had, after an update.';
 SELECT pg_catalog.pg_extension_config_dump('gundb.losses_watched', '');
 INSERT INTO gundb.losses_watched VALUES (pg_catalog.clock_timestamp());
 
@@ -37,3 +38,15 @@ COMMENT ON TABLE gundb.accepted_breach IS
     'Digests of the rows that have broken a rule of gundb.table_rule at each check since its first.';
 SELECT pg_catalog.pg_extension_config_dump('gundb.accepted_breach',
     'WHERE EXISTS (SELECT FROM pg_catalog.pg_class c WHERE c.oid = relation)');
+
+CREATE TABLE gundb.moving_value (
+    relation oid  NOT NULL,
+    stream   uuid NOT NULL,
+    key      text NOT NULL,
+    "column" text NOT NULL,
+    value    text,
+    PRIMARY KEY (stream, key, "column")
+);
+ALTER TABLE gundb.moving_value ALTER COLUMN key SET STATISTICS 0, ALTER COLUMN value SET STATISTICS 0;
+COMMENT ON TABLE gundb.moving_value IS
+    'Values of excluded columns in rows that another site has moved, and that are pending at their new place.';

@@ -20,6 +20,7 @@ COMMENT ON COLUMN gundb.stream.oldest_unsent IS 'Age of the oldest of those.';
 -- replace 460-orphans.sql orphans_by
 
 -- include 535-accounts.sql
+UPDATE gundb.losses_watched SET held = gundb.site_clock();
 -- The worker looks through the histories of tables once, for what the last version has lost.
 DELETE FROM gundb.contested_search WHERE view = 0;
 

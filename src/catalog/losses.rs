@@ -1,13 +1,15 @@
-//! The losses in the [notes of contested keys](super::contested).
+//! The losses in the [notes of contested keys](super::contested), and the excluded values of moving rows.
 
+use crate::catalog::argument::texts;
 use crate::catalog::contested::keeps_losses;
 use crate::catalog::extension::read_unlogged;
 use crate::catalog::tracked_schemas::select;
 use crate::error::Result;
-use crate::pg::spi::{Arg, Row, arg, as_owner};
+use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner};
 use gundb_core::tracked::Loss;
-use gundb_core::{SiteId, StreamId};
+use gundb_core::{Clock, SiteId, StreamId};
 use pgrx::pg_sys::Oid;
+use std::collections::BTreeMap;
 use uuid::Uuid;
 
 /// The rows of a table that have one kind of loss.
@@ -38,11 +40,12 @@ pub fn keys_with_loss(table: Oid, loss: &Loss, keys_max: i64) -> Result<Vec<(Str
     read(statement, &args, |row| Some((StreamId(Uuid::from_bytes(row.uuid(1)?)), row.text(2)?)))
 }
 
-/// Returns the time since which lost numbers warn, in milliseconds since 1970. A time in the future is no excuse.
-pub fn losses_watched_since_ms() -> Result<u64> {
-    let statement = "SELECT (date_part('epoch', min(since)) * 1000)::bigint FROM gundb.losses_watched
-                      WHERE since <= clock_timestamp()";
-    Ok(read(statement, &[], |row| row.int8(1))?.pop().map_or(0, i64::unsigned_abs))
+/// Returns the time since which lost numbers warn, in milliseconds since 1970, and the events that were held then, if
+/// that is known. A time in the future is no excuse.
+pub fn losses_watched() -> Result<(u64, Option<Clock>)> {
+    let statement = "SELECT (date_part('epoch', since) * 1000)::bigint, held FROM gundb.losses_watched
+                      WHERE since <= clock_timestamp() ORDER BY 1 LIMIT 1";
+    Ok(read(statement, &[], |row| Some((row.int8(1)?.unsigned_abs(), row.clock(2).ok()?)))?.pop().unwrap_or_default())
 }
 
 /// Returns true if everything was exchanged with a site after a time in milliseconds since 1970.
@@ -54,4 +57,41 @@ pub fn has_synced_since(site: &SiteId, at_ms: u64) -> Result<bool> {
 
 fn read<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
     if keeps_losses()? { as_owner(|| select(statement, args, of_row)) } else { Ok(Vec::new()) }
+}
+
+/// The values of a row's excluded columns, by their properties.
+pub type OwnValues = Vec<(String, Option<String>)>;
+
+/// Keeps the excluded values of a row that is pending at its new place.
+pub fn keep_own_values(table: Oid, stream: StreamId, key: &str, values: &OwnValues) -> Result<()> {
+    let statement = "INSERT INTO gundb.moving_value SELECT $1, $2, $3, * FROM unnest($4, $5) ON CONFLICT DO NOTHING";
+    let (names, values) =
+        (texts(values.iter().map(|it| Some(it.0.as_str()))), texts(values.iter().map(|it| it.1.as_deref())));
+    change(statement, &[arg::oid(table), arg::uuid(stream.0.as_bytes()), arg::text(key), names, values], |_| Some(()))
+        .map(drop)
+}
+
+/// Takes out the kept values of a table's rows that are no longer pending, by stream and key.
+pub fn take_own_values(table: Oid) -> Result<BTreeMap<(StreamId, String), OwnValues>> {
+    let statement = "DELETE FROM gundb.moving_value v WHERE relation = $1 AND NOT EXISTS (
+                         SELECT FROM gundb.table_late l WHERE l.relation = $1 AND l.key = v.key AND gundb.stream_of(l.dot) = v.stream)
+                     RETURNING stream, key, \"column\", value";
+    let value =
+        |row: Row| Some(((StreamId(Uuid::from_bytes(row.uuid(1)?)), row.text(2)?), (row.text(3)?, row.text(4))));
+    let mut all = BTreeMap::<_, OwnValues>::new();
+    for (place, value) in change(statement, &[arg::oid(table)], value)? {
+        all.entry(place).or_default().push(value);
+    }
+    Ok(all)
+}
+
+/// Deletes the kept values of a key that is forgotten.
+pub fn delete_own_values(stream: StreamId, key: &str) -> Result<()> {
+    let statement = "DELETE FROM gundb.moving_value WHERE stream = $1 AND key = $2";
+    change(statement, &[arg::uuid(stream.0.as_bytes()), arg::text(key)], |_| Some(())).map(drop)
+}
+
+fn change<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
+    let run = |spi: &spi::Spi| Ok(spi.run(statement, args, Mode::Latest, 0)?.iter().filter_map(of_row).collect());
+    if keeps_losses()? { as_owner(|| spi::connect(run)) } else { Ok(Vec::new()) }
 }

@@ -57,19 +57,23 @@ pub fn namesakes_of_histories() -> Result<Vec<UntrackedTable>> {
     })
 }
 
-/// Returns the events of other sites that this site held when it dropped a column. None if it never had the column.
-pub fn seen_when_dropped(stream: &str, property: &str) -> Result<Option<Clock>> {
+/// Returns the first site that has dropped a column, and this one if it has, each with the events of other sites that
+/// it held then.
+pub fn column_drops(stream: &str, property: &str) -> Result<Vec<(SiteId, Clock)>> {
     let statement = "
-        WITH own AS (SELECT d.site, d.lane, d.epoch, d.hlc,
-                            EXISTS (SELECT FROM jsonb_each_text(d.data->'columns') c WHERE c.value = $3) AS has_column
-                       FROM gundb.definition d
-                      WHERE d.key = $1 AND d.type = $2 AND d.site IN (SELECT site FROM gundb.own_run))
-        SELECT site, lane, epoch FROM own WHERE hlc > (SELECT hlc FROM own WHERE has_column ORDER BY hlc DESC LIMIT 1)
-         ORDER BY hlc LIMIT 1";
+        WITH layout AS (SELECT d.site, d.lane, d.epoch, d.hlc,
+                               EXISTS (SELECT FROM jsonb_each_text(d.data->'columns') c WHERE c.value = $3) AS has_column
+                          FROM gundb.definition d WHERE d.key = $1 AND d.type = $2),
+             dropped AS (SELECT DISTINCT ON (site) * FROM layout l
+                          WHERE hlc > (SELECT hlc FROM layout WHERE site = l.site AND has_column ORDER BY hlc DESC LIMIT 1)
+                          ORDER BY site, hlc),
+             first AS (SELECT * FROM dropped ORDER BY hlc LIMIT 1)
+        SELECT site, lane, epoch FROM dropped
+         WHERE site IN (SELECT site FROM first UNION SELECT site FROM gundb.own_run) ORDER BY hlc";
     let args = [arg::text(stream), arg::text(TABLE_TRACKED), arg::text(property)];
     let epoch = |row: Row| Some((SiteId(Uuid::from_bytes(row.uuid(1)?)), row.lane(2)?.run(), row.int8(3)? as u64));
-    let Some((site, run, number)) = definitions(statement, &args, epoch)?.pop() else { return Ok(None) };
-    Ok(Some(epoch_clock(&site, run, number)?.unwrap_or_default()))
+    let drops = definitions(statement, &args, epoch)?.into_iter();
+    drops.map(|(site, run, number)| Ok((site, epoch_clock(&site, run, number)?.unwrap_or_default()))).collect()
 }
 
 fn definitions<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {

@@ -12,6 +12,7 @@ use gundb_core::tracked::{BECAME, Carried, DELETED, INSERTED, SEEN, WAS};
 use gundb_core::{Clock, Epoch, Event, Hlc, StreamId, happened_before};
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
+use uuid::Uuid;
 
 /// An insert, and the events whose authors had seen no later insert of its key.
 pub struct Life {
@@ -29,6 +30,11 @@ pub struct Life {
 impl Life {
     pub fn events(&self) -> impl Iterator<Item = &Event> {
         self.events.iter().map(|(event, _)| event)
+    }
+
+    /// Returns true if the life has an event that is not reverted.
+    pub fn stands(&self, id: &Uuid) -> bool {
+        self.events.iter().any(|(event, stands)| *stands && event.id == *id)
     }
 
     /// Returns the values that these properties have had, in order, each with the stamp of their write. None stands for

@@ -325,6 +325,7 @@ impl LogMut for Database {
         for key in lost {
             if self.events_of_key(order.stream, key, 1)?.is_empty() {
                 catalog::delete_contested(order.stream, key)?;
+                catalog::delete_own_values(order.stream, key)?;
             }
         }
         let keys = changes.iter().flat_map(|(before, after)| [&before.key, &after.key]).flatten().cloned();

@@ -64,7 +64,7 @@ pub fn requests(log: &Database, members: &Members) -> Result<Vec<Request>> {
         if catalog::keeps_transfers()? { catalog::all_transfers()?.into_values().collect() } else { Vec::new() };
     let (consumers, unanswered_peers) = (catalog::consumer_positions()?, unanswered_peers()?);
     let mut readers = Readers { consumers, unanswered_peers, transfers, waiting: Vec::new() };
-    if log.records()?.iter().any(Record::is_open) {
+    if log.records()?.iter().any(Record::may_be_done) {
         apply::each_waiting(&apply::limits(), |events| readers.add_waiting(events))?;
     }
     let mut requests = members.requests(log, &readers)?;

@@ -4,9 +4,10 @@ use crate::catalog::StreamTable;
 use crate::error::Result;
 use crate::forget::lives::{Life, Lives};
 use crate::forget::log::Database;
+use crate::tracking::forget::texts_of;
 use crate::tracking::table::{Part, Tracked};
 use gundb_core::forget::{self, Log, Record, Target};
-use gundb_core::tracked::{DELETED, other_half};
+use gundb_core::tracked::{DELETED, PAIRED, other_half};
 use gundb_core::{Event, StreamId, happened_before};
 use std::collections::BTreeSet;
 use uuid::Uuid;
@@ -26,7 +27,9 @@ pub fn former_places(log: &Database, tracked: &Tracked, places: &[(StreamTable, 
     for (stream, key) in places.iter().filter(|_| tracked.is_divided()) {
         let mut reader = Lives::new(log, stream.stream);
         for life in reader.of_key(key)? {
-            ids.extend(reader.with_former(life)?.iter().flat_map(Life::events).map(|event| event.id));
+            ids.extend(
+                reader.with_former(life)?.iter().flat_map(Life::events).filter(|it| is_paired(it)).map(|it| it.id),
+            );
         }
         // An earlier order may have taken the events here, and left those elsewhere.
         for order in orders_for(log, stream.stream, key)? {
@@ -41,14 +44,14 @@ pub fn former_places(log: &Database, tracked: &Tracked, places: &[(StreamTable, 
             };
             let mut reader = Lives::new(log, stream.stream);
             let mut lives = reader.of_key(&key)?;
-            let Some(at) = lives.iter().position(|life| life.events().any(|event| event.id == delete.id)) else {
+            let Some(at) = lives.iter().position(|life| !life.is_alive && life.stands(&delete.id)) else {
                 continue;
             };
             let is_alone = lives.len() == 1 && forget::later_key(log, stream.stream, &key)?.is_none();
             let events =
                 Vec::from_iter(reader.with_former(lives.swap_remove(at))?.iter().flat_map(Life::events).cloned());
             let own = BTreeSet::from_iter(events.iter().map(|event| event.id));
-            ids.extend(own.iter().filter(|id| met.insert(**id)));
+            ids.extend(events.iter().filter(|event| met.insert(event.id) && is_paired(event)).map(|event| event.id));
             let target = if is_alone { Target::Key(key.clone()) } else { Target::Ids(own) };
             found.push(FormerPlace { stream, key, target, events });
         }
@@ -62,10 +65,16 @@ fn other_halves(log: &Database, tracked: &Tracked, ids: &BTreeSet<Uuid>) -> Resu
     for part in tracked.with_part(Part::Whole).parts()? {
         let Some(stream) = log.table(StreamId::of_name(part.stream_name())) else { continue };
         let events = log.events_of_ids(stream.stream, &others)?.into_iter();
-        let own = events.filter(|event| event.key.as_ref().is_some_and(|key| part.without_prefix(key).is_some()));
+        let own = events
+            .filter(is_paired)
+            .filter(|event| event.key.as_ref().is_some_and(|key| part.without_prefix(key).is_some()));
         found.extend(own.map(|event| (stream.clone(), event)));
     }
     Ok(found)
+}
+
+fn is_paired(event: &Event) -> bool {
+    texts_of(&event.meta).contains_key(PAIRED)
 }
 
 fn orders_for(log: &Database, stream: StreamId, key: &str) -> Result<Vec<Record>> {

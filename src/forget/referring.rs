@@ -159,7 +159,7 @@ fn add_declared(log: &Database, table: &Tracked, keys: &BTreeSet<String>, tables
     let (own, mut orders) = (own_sites()?, log.records()?);
     let is_hub = table.declarations.origin.is_some_and(|origin| own.contains(&origin));
     orders.retain(|order| order.dot.stream == StreamId::of_name(table.stream_name()) && order.id == order.request);
-    orders.retain(|order| order.decision != Some(Decision::Approve) && (is_hub || own.contains(&order.dot.site)));
+    orders.retain(|order| !order.keeps_declared && (is_hub || own.contains(&order.dot.site)));
     let keys = keys & &orders.into_iter().filter_map(|order| order.key).collect();
     let parents = parents(table, &keys)?;
     for reference in references.iter().filter(|_| !parents.is_empty()) {

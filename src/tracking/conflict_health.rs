@@ -3,8 +3,10 @@
 use crate::catalog::{self, ConflictCounts};
 use crate::error::Result;
 use crate::monitoring::ensure_readable;
+use crate::pg::partition;
 use crate::tracking::loss_problems;
 use crate::tracking::options::rules;
+use crate::tracking::outdated;
 use crate::tracking::schema::drift::list;
 use gundb_core::health::{Check, Code, Finding, Problem};
 use gundb_core::quantity;
@@ -26,6 +28,7 @@ pub fn check() -> Result<Finding> {
         found.extend(problem(counts)?);
     }
     found.extend(loss_problems::all(|loss| !matches!(loss, Loss::ToDroppedColumn(_)))?);
+    found.extend(outdated_movers(&tables)?);
     let tables = unsearched()?;
     if !tables.is_empty() {
         let message = format!("The worker has yet to search {} for overlaps.", quantity(tables.len() as u64, "table"));
@@ -51,6 +54,25 @@ pub fn unsearched() -> Result<HashSet<Oid>> {
         && catalog::takes_options()?
         && (catalog::has_peered()? || catalog::tracking_sites()?.len() > 1);
     Ok(if is_shared { tables } else { HashSet::new() })
+}
+
+/// Returns the problem of sites whose moves have no paired ids, if everyday updates move rows here.
+fn outdated_movers(tables: &HashSet<Oid>) -> Result<Option<Problem>> {
+    let outdated = outdated::sites()?;
+    if outdated.is_empty() {
+        return Ok(None);
+    }
+    let has_moves = catalog::streams()?
+        .iter()
+        .map(|stream| catalog::scoped_in(&stream.name))
+        .any(|all| all.is_ok_and(|all| !all.is_empty()))
+        || tables.iter().any(|table| partition::is_partitioned(*table));
+    let message = format!(
+        "A row that moves to another scope or partition can lose values in silence at sites before 0.6.0: {}.",
+        list(&outdated)
+    );
+    let problem = Problem::warning(Code::SiteOutdated, message).about_all(&outdated);
+    Ok(has_moves.then(|| problem.advise("Update gundb there. Retire a site that is gone.")))
 }
 
 fn problem(counts: &ConflictCounts) -> Result<Option<Problem>> {

@@ -13,6 +13,7 @@ use crate::tracking::closed::HeldHistory;
 use crate::tracking::events::Appender;
 use crate::tracking::histories::{Histories, History, each_history, with_histories};
 use crate::tracking::losses::{self, Listed};
+use crate::tracking::moves::trail;
 use crate::tracking::overlaps;
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::told::text_for;
@@ -127,7 +128,11 @@ fn each_conflict(histories: &Histories, key: Option<&str>, mut found: impl FnMut
         held.whole(&key)?.repeated_across(&held.cuts).iter().for_each(|conflict| found(&key, conflict));
     }
     let mut list = |key: &str, changes| {
-        shown(histories, &held, key, &histories.history(changes))?.iter().for_each(|(one, _)| found(key, one));
+        for (one, loss) in &shown(histories, &held, key, &histories.history(changes))? {
+            if *loss != Some(Loss::HalfMove) || trail::is_overdue(one.winner)? {
+                found(key, one);
+            }
+        }
         held.each_hidden(key, |(one, _)| found(key, one)).map(drop)
     };
     let keys = if let Some(key) = key { Some(vec![key.to_owned()]) } else { catalog::contested_keys(tracked.id(), 0)? };

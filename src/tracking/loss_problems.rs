@@ -4,18 +4,15 @@
 
 use crate::catalog::{self, Losses, quote_identifier, quote_literal};
 use crate::error::Result;
-use crate::log::run;
 use crate::monitoring::may_quote;
 use crate::pg::scan::Visibility;
 use crate::pg::{partition, spi};
 use crate::tracking::column::Column;
 use crate::tracking::conflicts::each_loss;
-use crate::tracking::declarations::own_sites;
 use crate::tracking::histories::{Histories, with_histories};
 use crate::tracking::moves::trail::{self, Place};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::told::{key_texts, text_for};
-use gundb_core::forget::DAY_MS;
 use gundb_core::health::{Code, Problem};
 use gundb_core::quantity;
 use gundb_core::tracked::{Change, Loss};
@@ -168,7 +165,9 @@ fn repetitions(histories: &Histories, key: &str, loss: &Loss) -> Result<Vec<Stri
             continue;
         };
         let set = write.values.iter().filter_map(|(property, value)| {
-            let column = tracked.value_columns().find(|it| it.property == *property)?;
+            // A tied scope column would move the row back.
+            let scope = tracked.scope_column().map(|column| column.place);
+            let column = tracked.value_columns().find(|it| it.property == *property && Some(it.place) != scope)?;
             let value = text_for(value).map_or("NULL".to_owned(), |text| quote_literal(&text));
             Some(format!("{} = {value}", quote_identifier(&column.name)))
         });
@@ -199,16 +198,10 @@ fn corrections(histories: &Histories, key: &str, loss: &Loss) -> Result<Vec<Stri
 /// Returns the statements that revert the lone deletes of a key, if their inserts can no longer be on their way.
 fn reverts(histories: &Histories, key: &str, loss: &Loss) -> Result<Vec<String>> {
     let mut deletes = Vec::new();
-    each_loss(histories, key, loss, |one| deletes.push((one.winner.id, one.winner.mark)))?;
+    each_loss(histories, key, loss, |one| deletes.push(one.winner.clone()))?;
     let (stream, mut all) = (quote_literal(&histories.stream.name), Vec::new());
-    for (id, mark) in deletes {
-        let at_ms = mark.hlc.millis();
-        if own_sites()?.contains(&mark.site)
-            || at_ms + DAY_MS < run::now_ms()
-            || catalog::has_synced_since(&mark.site, at_ms)?
-        {
-            all.push(format!("SELECT gundb.revert({stream}, '{{{id}}}');"));
-        }
+    for delete in deletes {
+        all.extend(trail::is_overdue(&delete)?.then(|| format!("SELECT gundb.revert({stream}, '{{{}}}');", delete.id)));
     }
     Ok(all)
 }

@@ -7,7 +7,7 @@ use crate::error::Result;
 use crate::tracking::histories::{Histories, History};
 use crate::tracking::moves::trail;
 use crate::tracking::table::Tracked;
-use gundb_core::tracked::{ConflictKind, Loss, RowConflict, is_named_like_amount};
+use gundb_core::tracked::{Change, ConflictKind, Loss, RowConflict, is_named_like_amount};
 use pgrx::pg_sys::{FLOAT4OID, FLOAT8OID, INT2OID, INT4OID, INT8OID, NUMERICOID};
 
 /// A conflict, and the loss that it is.
@@ -26,9 +26,13 @@ pub fn add<'h>(histories: &'h Histories, key: &str, history: &'h History, all: &
         tracked.columns.iter().filter(|column| Some(column.group) == group).count() > 1
     };
     let numbers = history.lost_numbers(|property| is_amount(tracked, property), is_tied);
-    let since_ms = if numbers.is_empty() { 0 } else { catalog::losses_watched_since_ms()? };
+    let (since_ms, held) = if numbers.is_empty() { (0, None) } else { catalog::losses_watched()? };
+    let was_held =
+        |change: &Change| held.as_ref().is_none_or(|held| held.covers(&change.mark.dot(histories.stream.id)));
     let number = |one: RowConflict<'h>| match one.column {
-        Some(column) if one.stamp().millis() >= since_ms => (one, Loss::Number(column.to_owned())),
+        Some(column) if one.stamp().millis() >= since_ms || !was_held(one.winner) || !was_held(one.other) => {
+            (one, Loss::Number(column.to_owned()))
+        }
         _ => (one, Loss::OldNumber),
     };
     let mut found = Vec::from_iter(numbers.into_iter().map(number));

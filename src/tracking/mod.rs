@@ -41,6 +41,7 @@
 //! | `losses`, `loss_problems` | the conflicts of which health warns; its words for them |
 //! | `orphans` | rows whose parent is missing |
 //! | `moves` | rows that change their key, scope or partition |
+//! | `outdated` | sites of versions that know nothing of moves |
 //! | `followers` | warnings and advice where a schema travels |
 //! | `check`, `mend`, `lookup` | steps of the self-check; ending its differences; rows by key and by block |
 
@@ -87,6 +88,7 @@ pub mod moves;
 mod once;
 pub mod options;
 pub mod orphans;
+pub mod outdated;
 mod overlaps;
 pub mod part;
 pub mod partitions;

@@ -96,15 +96,14 @@ pub struct Description {
 /// A column that this site has had.
 pub struct DroppedColumn {
     pub property: String,
-    /// The events of other sites that it held when it dropped the column.
-    seen: Clock,
-    own: BTreeSet<SiteId>,
+    /// As in [`catalog::column_drops`].
+    drops: Vec<(SiteId, Clock)>,
 }
 
 impl DroppedColumn {
-    /// Returns true if an event of a stream had not arrived when the column was dropped.
+    /// Returns true if neither this site nor the first had an event of a stream when it dropped the column.
     pub fn has_missed(&self, stream: StreamId, change: &Change) -> bool {
-        !self.own.contains(&change.mark.site) && !self.seen.covers(&change.mark.dot(stream))
+        self.drops.iter().all(|(site, seen)| *site != change.mark.site && !seen.covers(&change.mark.dot(stream)))
     }
 }
 
@@ -197,8 +196,9 @@ impl Description {
         }
         let mut all = Vec::new();
         for property in self.dropped_properties() {
-            if let Some(seen) = catalog::seen_when_dropped(&self.stream, property)? {
-                all.push(DroppedColumn { property: property.clone(), seen, own: own_sites()? });
+            let (drops, own) = (catalog::column_drops(&self.stream, property)?, own_sites()?);
+            if drops.iter().any(|(site, _)| own.contains(site)) {
+                all.push(DroppedColumn { property: property.clone(), drops });
             }
         }
         Ok(self.dropped.get_or_init(|| all))

@@ -12,7 +12,7 @@ const WHAT: &str = "review the keys with conflicts";
 /// Pause between reviews, and before the first.
 const EVERY: Duration = Duration::from_secs(600);
 const FIRST: Duration = Duration::from_secs(120);
-/// Pause between two reviews that are brought forward.
+/// First pause between two reviews that are brought forward.
 const SEARCH_AGAIN: Duration = Duration::from_secs(2);
 /// Pause after a count that has failed.
 const RETRY_AFTER: Duration = Duration::from_secs(2);
@@ -26,6 +26,7 @@ pub struct Reviews {
     rested: Instant,
     /// Time before which no review is brought forward for tables that lack their search.
     search_at: Instant,
+    search_pause: Duration,
     /// Streams with events since the last count began.
     streams: BTreeSet<String>,
     /// The review of everything and the count, if they are under way. They take turns.
@@ -41,6 +42,7 @@ impl Reviews {
             count_at: None,
             rested: now,
             search_at: now,
+            search_pause: SEARCH_AGAIN,
             streams,
             under_way: [None, None],
             is_counting: false,
@@ -81,7 +83,9 @@ impl Reviews {
             has_failed = count.is_none();
             // Health does not know until restored tables are searched, or those of an earlier version.
             if whole.is_none() && self.search_at <= now && chore(WHAT, Review::is_overdue)? == Some(true) {
-                (self.at, self.search_at) = (now, now + SEARCH_AGAIN);
+                (self.at, self.search_at) = (now, now + self.search_pause);
+                // A search that cannot succeed must not keep the worker busy.
+                self.search_pause = (self.search_pause * 2).min(EVERY);
             }
         }
         self.is_counting = whole.is_none() || count.is_some() && !self.is_counting;

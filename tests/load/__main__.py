@@ -5,7 +5,7 @@ import sys
 import time
 from pathlib import Path
 
-from load import bulk, lines, locks, rows, tables, tpcb
+from load import bulk, lines, locks, orphans, rows, tables, tpcb
 from load.bench import Bench, Scenario
 
 TESTS: dict[str, Scenario] = {
@@ -16,6 +16,7 @@ TESTS: dict[str, Scenario] = {
     "locks": locks.busy_rows,
     "whole": tpcb.whole_transactions,
     "rows": rows.old_and_large,
+    "orphans": orphans.in_a_large_table,
     "plans": tables.kept_plans,
     "migration": tables.one_migration,
     "health": tables.health_aside,

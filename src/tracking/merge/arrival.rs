@@ -157,5 +157,6 @@ pub fn finish_moves(mut tables: Vec<pg_sys::Oid>) -> Result<()> {
         .chunk_by(PartialEq::eq)
         .filter(|parts| parts.len() > 1)
         .try_for_each(|parts| late::retry_displaced(parts[0]))?;
-    own_values::restore()
+    tables.dedup();
+    own_values::restore(&tables)
 }

@@ -97,7 +97,7 @@ fn write_parts(parts: &[(Vec<String>, Tracked)]) -> Result<()> {
         across_parts(parts)?;
     }
     parts.iter().try_for_each(|(keys, part)| write(part, keys))?;
-    own_values::restore()
+    own_values::restore(parts.first().map(|(_, part)| part.table).as_slice())
 }
 
 fn late_parts(tracked: &Tracked) -> Result<Vec<Tracked>> {

@@ -2,17 +2,23 @@
 //!
 //! Unsafe: rows, the transaction's id.
 
-use crate::catalog::SCOPE_COLUMN;
+use crate::catalog::{self, OwnValues, SCOPE_COLUMN};
 use crate::error::Result;
 use crate::pg::attempt::{LockTimeout, attempt};
+use crate::pg::partition;
+use crate::state::deferred::DeferredWork;
+use crate::state::shared;
+use crate::tracking::column::Column;
 use crate::tracking::content::Row;
 use crate::tracking::conversion::{print, read};
 use crate::tracking::histories::Histories;
 use crate::tracking::merge::target::Triggers;
 use crate::tracking::merge::writer::{Found, Writer, with_writer};
 use crate::tracking::moves::trail::{self, Place};
+use crate::tracking::table::{self, Tracked};
+use gundb_core::StreamId;
 use gundb_core::tracked::Change;
-use pgrx::pg_sys::{self, TransactionId};
+use pgrx::pg_sys::{self, Oid, TransactionId};
 use std::cell::RefCell;
 
 /// A row that a move has deleted.
@@ -21,8 +27,7 @@ struct Departed {
     transaction: TransactionId,
     place: Place,
     delete: Change,
-    /// Texts by the numbers of the excluded columns.
-    values: Vec<(usize, Option<String>)>,
+    values: OwnValues,
 }
 
 thread_local! {
@@ -32,38 +37,62 @@ thread_local! {
 /// Keeps the excluded values of a row that is about to be deleted, if it has moved.
 pub fn keep(histories: &Histories, key: &str, old: &Row) -> Result<()> {
     let part = histories.tracked;
-    let own = || part.excluded.iter().enumerate().filter(|(_, column)| column.name != SCOPE_COLUMN);
+    let own = || own_columns(part);
     if own().next().is_none() {
         return Ok(());
     }
     let Some(delete) = histories.of(key)?.departure().cloned() else { return Ok(()) };
     // SAFETY: values of the columns.
-    let values =
-        own().map(|(at, column)| Ok((at, old.value(column).map(|it| unsafe { print(column, it) }).transpose()?)));
+    let values = own().map(|column| {
+        Ok((column.property.clone(), old.value(column).map(|it| unsafe { print(column, it) }).transpose()?))
+    });
     let place = Place { part: part.clone(), key: key.to_owned() };
     let departed = Departed { transaction: transaction(), place, delete, values: values.collect::<Result<_>>()? };
     DEPARTED.with_borrow_mut(|all| all.push(departed));
     Ok(())
 }
 
-/// Writes the kept values into the rows at their new places. The table's rows are still locked.
-pub fn restore() -> Result<()> {
+/// Writes the kept values into the rows at their new places, also into those of these tables that were pending. The
+/// rows of the tables are still locked.
+pub fn restore(tables: &[Oid]) -> Result<()> {
     for Departed { transaction: by, place, delete, values } in DEPARTED.take() {
         let now = (by == transaction()).then(|| trail::row_after(&place.part, &place.key, &delete));
-        let Some(Place { part, key }) = now.transpose()?.flatten() else { continue };
-        let write = |writer: &mut Writer| {
-            let key_row = writer.key_row(&key)?;
-            let (Found::Row, Some(mut row)) = (writer.find(&key_row)?, writer.old.clone()) else { return Ok(()) };
-            for (at, text) in &values {
-                let column = &part.excluded[*at];
-                row.set(column.place, text.as_ref().map(|text| read(column, text)).transpose()?);
+        if let Some(Place { part, key }) = now.transpose()?.flatten()
+            && !write(&part, &key, &values)?
+        {
+            catalog::keep_own_values(part.table, StreamId::of_name(part.stream_name()), &key, &values)?;
+        }
+    }
+    for &table in if shared::database()?.deferred(DeferredWork::TableRows).may_exist() { tables } else { &[] } {
+        let tracked = if partition::try_lock(table, pg_sys::AccessShareLock) { table::find(table)? } else { None };
+        let Some(tracked) = tracked.filter(|tracked| own_columns(tracked).next().is_some()) else { continue };
+        for ((stream, key), values) in catalog::take_own_values(table)? {
+            for part in tracked.parts_among(|| Ok(Some(vec![stream])))? {
+                write(&part, &key, &values)?;
             }
-            writer.stage(&row).and_then(|()| writer.write(&row))
-        };
-        // The row has arrived, and must not be held up if the table refuses its old values.
-        attempt(LockTimeout::Short, || with_writer(&part, Triggers::Replica, |writer| writer.for_row(write)))?.ok();
+        }
     }
     Ok(())
+}
+
+/// Returns false if the table does not show the row.
+fn write(part: &Tracked, key: &str, values: &OwnValues) -> Result<bool> {
+    let write = |writer: &mut Writer| {
+        let key_row = writer.key_row(key)?;
+        let (Found::Row, Some(mut row)) = (writer.find(&key_row)?, writer.old.clone()) else { return Ok(false) };
+        for (property, text) in values {
+            let Some(column) = own_columns(part).find(|column| column.property == *property) else { continue };
+            row.set(column.place, text.as_ref().map(|text| read(column, text)).transpose()?);
+        }
+        writer.stage(&row).and_then(|()| writer.write(&row)).map(|()| true)
+    };
+    // The row has arrived, and must not be held up if the table refuses its old values.
+    Ok(attempt(LockTimeout::Short, || with_writer(part, Triggers::Replica, |writer| writer.for_row(write)))?
+        .unwrap_or(true))
+}
+
+fn own_columns(tracked: &Tracked) -> impl Iterator<Item = &Column> {
+    tracked.excluded.iter().filter(|column| column.name != SCOPE_COLUMN)
 }
 
 fn transaction() -> TransactionId {

@@ -44,15 +44,14 @@ impl Halves {
     fn add(&mut self, here: Place, half: &Change, stands: bool, targets: &BTreeMap<Uuid, String>) -> Result<()> {
         let found = if half.is_paired { trail::find_half(&here.part, &half.id, &half.mark.site)? } else { None };
         let Some((part, Some(key), other)) = found else {
+            let is_lost = trail::lacks_insert(&here.part, &here.key, half)? && trail::is_overdue(half)?;
             // The hub refuses by itself to bring back a row that it shows in another scope.
-            let is_lost = || {
-                Result::Ok(trail::lacks_insert(&here.part, &here.key, half)? || !half.is_paired && is_hub(&here.part)?)
-            };
-            return match stands && !is_lost()? {
-                true => Err(refusal(&here, "This site lacks the other half of the move.")?),
-                false => Ok(()),
-            };
+            let is_safe = is_lost || !half.is_paired && is_hub(&here.part)?;
+            return if is_safe { Ok(()) } else { Err(refusal(&here, "This site lacks the other half of the move.")?) };
         };
+        if part.excluded.iter().any(|column| column.name != catalog::SCOPE_COLUMN) {
+            return Err(refusal(&here, "The row would lose the values of its excluded columns.")?);
+        }
         let there = Place { part, key };
         let ((new, insert), old) =
             if half.action == Action::Delete { ((&there, &other), &here) } else { ((&here, half), &there) };

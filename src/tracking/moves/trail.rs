@@ -2,10 +2,14 @@
 
 use crate::catalog;
 use crate::error::Result;
+use crate::log::run;
 use crate::pg::scan::{EventScan, Visibility};
+use crate::state::stream;
+use crate::tracking::declarations::own_sites;
 use crate::tracking::histories::{Histories, change, with_histories};
 use crate::tracking::scopes::streams::is_hub;
 use crate::tracking::table::{Part, Tracked};
+use gundb_core::forget::DAY_MS;
 use gundb_core::tracked::{Action, Change, Departure, other_half};
 use gundb_core::{SiteId, StreamId};
 use std::cell::RefCell;
@@ -47,8 +51,14 @@ pub fn find_half(part: &Tracked, id: &Uuid, site: &SiteId) -> Result<Option<(Tra
 
 /// Returns the first part of a table for which `find` has a result.
 fn search<T>(part: &Tracked, find: impl Fn(&Histories) -> Result<Option<T>>) -> Result<Option<(Tracked, T)>> {
-    let mut parts = if part.scoping().is_some() { part.with_part(Part::Whole).parts()? } else { vec![part.clone()] };
-    LAST_FOUND.with_borrow(|last| parts.sort_by_key(|other| other.part != *last));
+    let last = LAST_FOUND.with_borrow(|last| if let Part::Scope(name) = last { part.part_in(name) } else { None });
+    if let Some(last) = last.filter(|_| part.scoping().is_some())
+        && stream::table_by_name(last.stream_name())?.is_some()
+        && let Some(found) = with_histories(&last, Visibility::Latest, &find)?
+    {
+        return Ok(Some((last, found)));
+    }
+    let parts = if part.scoping().is_some() { part.with_part(Part::Whole).parts()? } else { vec![part.clone()] };
     for other in parts {
         if let Some(found) = with_histories(&other, Visibility::Latest, &find)? {
             LAST_FOUND.set(other.part.clone());
@@ -117,4 +127,10 @@ pub fn lacks_insert(part: &Tracked, key: &str, delete: &Change) -> Result<bool> 
         Ok((covers && !catalog::holes(Some(StreamId::of_name(&histories.stream.name)))?.is_empty()).then_some(()))
     };
     Ok(!catalog::left_streams()?.iter().any(is_of_group) && search(part, is_closed)?.is_none())
+}
+
+/// Returns true if the insert that belongs to a delete can no longer be on its way.
+pub fn is_overdue(delete: &Change) -> Result<bool> {
+    let (site, at_ms) = (&delete.mark.site, delete.mark.hlc.millis());
+    Ok(own_sites()?.contains(site) || at_ms + DAY_MS < run::now_ms() || catalog::has_synced_since(site, at_ms)?)
 }

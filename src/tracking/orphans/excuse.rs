@@ -78,7 +78,10 @@ fn are_parted(parent: &Tracked, key: &str, child: Oid, child_key: &str) -> Resul
     let mut verdict = Some(false);
     each_history(&parts_with(parent, key, Visibility::Snapshot)?, Visibility::Snapshot, |parents| {
         let history = parents.of(key)?;
-        let deletes = Vec::from_iter(history.standing().into_iter().filter(|one| one.action == Action::Delete));
+        // A revert of its insert takes a parent away too.
+        let deletes = Vec::from_iter(
+            history.changes().iter().filter(|one| matches!(one.action, Action::Delete | Action::Revert)),
+        );
         let Some(child) = &child else {
             let own = own_sites()?;
             verdict = verdict.max(Some(deletes.last().is_some_and(|delete| !own.contains(&delete.mark.site))));

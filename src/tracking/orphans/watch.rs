@@ -29,7 +29,7 @@ const EVENTS_MAX: u64 = 20_000;
 const PAGES_AT_ONCE: u64 = 128;
 const WALK_EVERY: Duration = Duration::from_secs(86_400);
 /// The pause between two walks is at least this many times as long as the first has taken.
-const WALK_REST: u32 = 3;
+const WALK_REST: u32 = 20;
 /// Interval at which orphans and late rows are looked at again, since they can change without news.
 const LOOK_AGAIN: Duration = Duration::from_secs(10);
 
@@ -150,8 +150,10 @@ impl Watch {
 
     /// Makes up for a step whose transaction has failed.
     pub fn failed(&mut self) {
-        (self.recorded, self.walk, self.look_at) = (None, None, None);
-        self.walk_at = Instant::now() + LOOK_AGAIN;
+        let later = Instant::now() + LOOK_AGAIN;
+        // Keys may be lost, and a count may not be stored.
+        (self.recorded, self.look_at, self.walk_at) = (None, None, later);
+        self.walk = self.walk.map(|walk| Walk { stepped: later, ..walk });
     }
 
     pub fn step(&mut self) -> Result<()> {
@@ -249,9 +251,9 @@ impl Watch {
         with_stream(part.stream_table()?, |relation, stream| {
             let (held, here) = (clock_of(stream, Visibility::Snapshot)?, run::site()?);
             let checked = self.checked.get(&stream.name).cloned().unwrap_or_default();
-            // PostgreSQL has checked this site's own writes.
+            // A foreign key has checked this site's own writes.
             let new = held.difference(&checked);
-            let new = new.iter().filter(|head| head.site != here && !is_first);
+            let new = new.iter().filter(|head| (head.site != here || self.link.foreign_key.is_none()) && !is_first);
             let lanes = Vec::from_iter(new.map(|head| (head, checked.get(head.site, head.stream, head.lane))));
             if lanes.iter().map(|(head, after)| head.seq - after).sum::<u64>() > EVENTS_MAX {
                 return Ok((held, false));
@@ -274,7 +276,7 @@ impl Watch {
     /// Checks the next pages of the child. Returns true at its end.
     fn check_pages(&mut self, tracked: &Tracked) -> Result<bool> {
         let now = Instant::now();
-        let mut walk = self.walk.take().unwrap_or(Walk { begun: now, stepped: now, page: 0, others: 0 });
+        let mut walk = self.walk.unwrap_or(Walk { begun: now, stepped: now, page: 0, others: 0 });
         if walk.page == 0 {
             self.walk_at = now + WALK_EVERY;
         }
@@ -291,8 +293,8 @@ impl Watch {
             self.look_at = self.look_at.or((count > 0).then_some(now));
             return Ok(false);
         }
-        self.others = walk.others;
-        self.rested = now + walk.begun.elapsed() * WALK_REST;
+        (self.walk, self.others) = (None, walk.others);
+        self.rested = now + (walk.begun.elapsed() * WALK_REST).min(WALK_EVERY);
         self.recorded = Some(u64::MAX);
         self.check_keys(tracked)?;
         self.record(self.recorded.unwrap_or(0), true).map(|()| true)

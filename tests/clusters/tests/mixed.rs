@@ -445,3 +445,51 @@ async fn old_sites_exchange_on_while_new_ones_change_scopes_and_warn_of_delivery
         until_says(site, PROBLEMS, "No tracked table has a problem").await;
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs the last release: make test-mixed"]
+async fn sites_of_both_versions_show_the_same_rows_after_each_move_between_scopes() {
+    use crate::scripted::until;
+    use crate::trust::until_says;
+    const TABLES: &str = "CREATE TABLE sale (id int PRIMARY KEY, shop text, code text UNIQUE, total int);
+                          CREATE TABLE line (id int PRIMARY KEY, sale int REFERENCES sale ON UPDATE CASCADE);
+                          CREATE TABLE job (id int, state int, PRIMARY KEY (id, state)) PARTITION BY LIST (state);
+                          CREATE TABLE job_0 PARTITION OF job FOR VALUES IN (0); CREATE TABLE job_1 PARTITION OF job DEFAULT";
+    const ROWS: &str = "SELECT concat_ws(' ', (SELECT string_agg(s::text, '' ORDER BY id) FROM sale s),
+                               (SELECT string_agg(l::text, '') FROM line l), (SELECT string_agg(j::text, '') FROM job j))";
+    let ((_new, hub, at_hub), old) = (hub(&Postgres::fifteen()).await, Cluster::start(&Postgres::previous(), &[]));
+    hub.run(&format!("{TABLES}; INSERT INTO sale VALUES (1, 'north', NULL, 5); INSERT INTO line VALUES (1, 1)")).await;
+    hub.run("INSERT INTO job VALUES (1, 0)").await;
+    hub.run(r#"SELECT gundb.track_schema(options => '{"sale": {"scope": "shop", "sum": ["total"]}, "line": {"parent": "sale", "by": "sale"}}')"#).await;
+    let district = old.database("district").await;
+    district.run(&format!("{TABLES}; SELECT gundb.set_site_name('district'), gundb.add_peer('hub', '{at_hub}')")).await;
+    until(&district, "SELECT gundb.sync_now('hub')").await;
+    district.run("SELECT gundb.track_schema(begins => false)").await;
+    until_says(&district, ROWS, "(1,north,,5) (1,1,north) (1,0)").await;
+    until_says(&hub, "SELECT message FROM gundb.check_health('conflicts')", "at sites before 0.6.0: district").await;
+    // The sale has an open clash when it moves.
+    district.run("SELECT gundb.pause_peer('hub')").await;
+    until(&district, "SELECT bool_or(state = 'paused') FROM gundb.peer_status").await;
+    hub.run("INSERT INTO sale VALUES (0, 'north', 'C', 0)").await;
+    district.run("INSERT INTO sale VALUES (9, 'north', 'C', 0); SELECT gundb.resume_peer('hub')").await;
+    until_says(&hub, ROWS, "(9,north,,0)").await;
+    let moves = [
+        "UPDATE sale SET shop = CASE shop WHEN 'north' THEN 'south' ELSE 'north' END WHERE id > 0",
+        "UPDATE sale SET id = id + 10 WHERE id > 0",
+        "UPDATE sale SET id = id + 100, shop = shop || 'east' WHERE id > 0",
+        "UPDATE job SET state = 1 - state",
+    ];
+    for (mover, other) in [(&hub, &district), (&district, &hub)] {
+        for statement in moves {
+            mover.run(statement).await;
+            until_says(other, ROWS, &mover.value(ROWS).await).await;
+        }
+    }
+    for site in [&hub, &district] {
+        assert_eq!(site.number("SELECT sum(differing) FROM gundb.self_check()").await, 0);
+    }
+    assert_eq!(
+        hub.number("SELECT count(*) FROM gundb.problem, gundb.review_conflicts() WHERE code = 'move_incomplete'").await,
+        0
+    );
+}

@@ -44,6 +44,7 @@ pub fn learn<L: LogMut>(log: &mut L, event: &Event, is_trusted: bool, now_ms: u6
         since_ms: now_ms.max(event.hlc.millis()),
         is_trusted,
         decision: None,
+        keeps_declared: false,
         progress: Progress::Waiting,
         reviewed_ms: None,
         doubt: None,

@@ -51,6 +51,9 @@ pub struct Record {
     pub is_trusted: bool,
     /// The owner's decision, if any.
     pub decision: Option<Decision>,
+    /// True if the owner has approved an order that needed no approval: rows of declared references may stay.
+    #[serde(default)]
+    pub keeps_declared: bool,
     /// State as of the last upkeep.
     pub progress: Progress,
     /// Time at which the order was compared with the originals.
@@ -188,6 +191,11 @@ impl Record {
     /// Returns true if upkeep may have work.
     pub fn is_open(&self) -> bool {
         self.key.is_some() || self.progress != Progress::Destroyed || !self.is_reviewed()
+    }
+
+    /// Returns true if the order is carried out here, and has not lost a key.
+    pub fn may_be_done(&self) -> bool {
+        self.progress == Progress::Destroyed && (self.key.is_some() || !self.is_by_key)
     }
 
     /// Returns the order's events: one, unless its site has appended it again.

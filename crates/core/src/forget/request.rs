@@ -395,6 +395,7 @@ pub fn decide<L: LogMut<Error: From<ForgetError>>>(
     }
     for record in &request.records {
         let mut record = Record { decision: Some(decision), reviewed_ms: None, ..record.clone() };
+        record.keeps_declared = decision == Decision::Approve && request.is_in_force();
         record.unheard.retain(|_| decision != Decision::Approve);
         record.progress = record.hindrance().unwrap_or(Progress::Waiting);
         log.put_record(&record)?;

@@ -5,6 +5,7 @@ use uuid::Uuid;
 use super::{Acknowledgement, Members};
 use crate::forget::{DAY_MS, Obstacle, Progress, Record, Request};
 use crate::health::{Check, Code, Finding, Problem, Status, Tool};
+use crate::report::is_before;
 use crate::{Hlc, SiteId, quantity};
 
 /// Age of a request at which a site that has not carried it out needs a look.
@@ -198,7 +199,7 @@ impl Members {
                 (Some(said), _) if said.is_destroyed() => said,
                 _ if self.roll.retired.contains(&site) => ErasureState::Retired,
                 (Some(said), _) => said,
-                (None, Some(software)) if is_too_old(software) => ErasureState::Unable(software.clone()),
+                (None, Some(software)) if is_before(software, FORGETS_SINCE) => ErasureState::Unable(software.clone()),
                 (None, _) => ErasureState::Silent,
             };
             (site, standing, last.first().map(|last| last.event.hlc))
@@ -322,10 +323,4 @@ fn own_standing(request: &Request) -> ErasureState {
         (Progress::LateEvents, Some(Obstacle::Gap)) => ErasureState::HeldUp(Obstacle::Gap),
         (progress, _) => ErasureState::of(request, progress),
     }
-}
-
-fn is_too_old(software: &str) -> bool {
-    let version = software.split(' ').nth(1).unwrap_or_default();
-    let numbers: Result<Vec<u32>, _> = version.split('.').map(str::parse).collect();
-    numbers.is_ok_and(|numbers| *numbers < *FORGETS_SINCE.as_slice())
 }

@@ -221,6 +221,13 @@ impl Report {
     }
 }
 
+/// Returns true if software such as `gundb 0.3.4` has a version before another.
+pub fn is_before(software: &str, version: [u32; 3]) -> bool {
+    let own = software.split(' ').nth(1).unwrap_or_default();
+    let numbers: Result<Vec<u32>, _> = own.split('.').map(str::parse).collect();
+    numbers.is_ok_and(|numbers| *numbers < *version.as_slice())
+}
+
 impl HeldReport {
     /// Returns true if another report of the same author, which has been on its way for `age_ms`, takes its place. A
     /// courier never brings a current one, so a report from the future also gives way to one that is younger here.

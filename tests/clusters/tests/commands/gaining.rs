@@ -245,7 +245,10 @@ async fn late_child_of_a_forgotten_parent_is_in_that_parents_scope_at_all_sites(
 async fn late_child_does_not_follow_its_parents_key_into_another_scope() {
     let firm = Firm::new(SHARE).await;
     let hub = &firm.hub;
-    hub.run("INSERT INTO sale SELECT unnest('{across, again, before, erased, later, undone}'::text[]), 'north'").await;
+    hub.run(
+        "INSERT INTO sale SELECT unnest('{across, again, atomic, before, erased, later, undone}'::text[]), 'north'",
+    )
+    .await;
     hub.run("INSERT INTO sale VALUES ('taken', 'south')").await;
     let north = firm.shop("north", "north").await;
     cut(&north).await;
@@ -255,15 +258,20 @@ async fn late_child_does_not_follow_its_parents_key_into_another_scope() {
     hub.run("DELETE FROM sale WHERE id IN ('across', 'again', 'before'); SELECT gundb.forget('sale', 'erased')").await;
     hub.run("SELECT gundb.revert(e) FROM tracked.sale e WHERE key = 'undone'").await;
     hub.run("INSERT INTO sale VALUES ('again', 'north'), ('before', 'south'), ('erased', 'south')").await;
+    hub.run("DELETE FROM sale WHERE id = 'atomic'; INSERT INTO sale VALUES ('atomic', 'south')").await;
     hub.run(SCOPES).await;
     hub.run("DELETE FROM sale WHERE id = 'later'").await;
     hub.run("INSERT INTO sale VALUES ('across', 'south'), ('later', 'south'), ('undone', 'south')").await;
     heal(&north).await;
-    until_says(hub, LINES, "[across again before erased later:north n:north secret line:south taken:north undone]")
-        .await;
+    until_says(
+        hub,
+        LINES,
+        "[across again atomic before erased later:north n:north secret line:south taken:north undone]",
+    )
+    .await;
     until_says(&north, LINES, "[later:north n:north taken:north]").await;
     let orphans = "SELECT string_agg(key, ' ' ORDER BY key) FROM gundb.orphans('line')";
-    until_says(hub, orphans, "across again before erased later undone").await;
+    until_says(hub, orphans, "across again atomic before erased later undone").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

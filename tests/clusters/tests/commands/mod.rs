@@ -10,6 +10,7 @@ mod files;
 mod following;
 mod gaining;
 mod kept;
+mod moves;
 mod postgres;
 mod retention;
 mod rights;

@@ -36,7 +36,7 @@ fn invite(firm: &Firm, arguments: &[&str]) -> (String, String) {
 }
 
 /// Cuts a site off, and restores the hub from a dump and a recovery code.
-async fn restore_hub(firm: &Firm, other: &Session, code: &str, backup: &str) -> Session {
+pub(super) async fn restore_hub(firm: &Firm, other: &Session, code: &str, backup: &str) -> Session {
     cut(other).await;
     other.run("DROP DATABASE hub (FORCE)").await;
     other.run("CREATE DATABASE hub TEMPLATE template0").await;

@@ -3,6 +3,7 @@
 mod disks;
 mod peers;
 mod reach;
+mod waiting;
 
 use crate::scripted::Script;
 use gundb_clusters::Postgres;

@@ -2,7 +2,8 @@
 //!
 //! In SQL, `LISTED` is the query for the case's conflicts, `PENDING` for its late rows, `HEALTH` for the health of
 //! tables, and `EVENTS` the stream of `t`. `OVERLAPPING` lists overlaps, and `PROBLEMS` the codes of the checks
-//! `tables` and `conflicts`. `GIVE(JSON)` gives options.
+//! `tables` and `conflicts`. `GIVE(JSON)` gives options, and `FOLLOW CONDITION END_FOLLOW`
+//! runs each `command` of a problem that meets the condition.
 
 use crate::scripted::Script;
 use gundb_clusters::Postgres;
@@ -13,6 +14,8 @@ const OVERLAPPING: &str =
     r#"SELECT view, key, "column", other_site FROM gundb.conflict WHERE kind = 'overlap' ORDER BY 2, 3"#;
 const PROBLEMS: &str =
     r#"SELECT code, status FROM gundb.problem WHERE "check" IN ('tables', 'conflicts') ORDER BY 1, 2"#;
+const FOLLOW: &str = "DO $do$ DECLARE step text; BEGIN FOR step IN SELECT command FROM gundb.problem,
+    ROWS FROM (jsonb_to_recordset(steps) AS (command text)) WITH ORDINALITY s (command, place) WHERE ";
 const PENDING: &str = "SELECT DISTINCT key, sqlstate FROM gundb.pending ORDER BY 1";
 const HEALTH: &str = r#"SELECT status FROM gundb.health WHERE "check" = 'tables'"#;
 /// Statements that leave `t` as version 0.3.4 would have after ADD COLUMN vat.
@@ -29,6 +32,8 @@ const SCRIPT: Script = Script {
         ("OVERLAPPING", OVERLAPPING),
         ("PROBLEMS", PROBLEMS),
         ("GIVE(", "SELECT result FROM gundb.track_schema(current_schema, strict := true, options := "),
+        ("FOLLOW ", FOLLOW),
+        (" END_FOLLOW", " ORDER BY place LOOP EXECUTE step; END LOOP; END $do$"),
         ("PENDING", PENDING),
         ("HEALTH", HEALTH),
         ("OLD_TRIGGER", OLD_TRIGGER),
@@ -106,6 +111,16 @@ async fn table_homes_refuse_and_rules_warn() {
 #[tokio::test]
 async fn table_partitions_are_each_sites_own() {
     run("partitions").await;
+}
+
+#[tokio::test]
+async fn table_losses_warn_and_moves_are_one_act() {
+    run("losses").await;
+}
+
+#[tokio::test]
+async fn table_constraints_of_postgresql_18_work_or_are_refused() {
+    SCRIPT.run("postgresql-18", &Postgres::all()[1..]).await;
 }
 
 #[tokio::test]

@@ -314,7 +314,7 @@ pub fn requests(log: &(impl Log<Error = Error> + Parts), members: &Members) -> R
     }
     let records = reader.metas(&meta_keys::transfers(""))?;
     readers.transfers.extend(records.iter().filter_map(|bytes| Transfers::decode(bytes)));
-    if log.records()?.iter().any(Record::is_open) {
+    if log.records()?.iter().any(Record::may_be_done) {
         for bytes in reader.letters()?.into_iter().map(|(_, bytes)| bytes).chain(reader.pending()?) {
             let transactions =
                 decode_bundle(&bytes, &WireLimits::default()).into_iter().flat_map(|bundle| bundle.transactions);

@@ -1,0 +1,162 @@
+//! Rows that move between scopes, beside cut lines, clashes, restores and forgetting.
+
+use super::rights::restore_hub;
+use super::scopes::{Firm, LINES, SALES, SCOPES, cut, heal};
+use crate::scripted::{eventually, until};
+use crate::trust::{dump, until_says};
+use gundb_clusters::Session;
+
+const CODES: &str = r#"SELECT concat('[', string_agg(DISTINCT code, ' '), ']') FROM gundb.problem WHERE "check" IN ('tables', 'conflicts')"#;
+const MOVE: &str = "UPDATE sale SET shop = 'south' WHERE id = 'n'";
+
+/// Returns the commands that the problems with a code give, other than their queries.
+async fn commands(site: &Session, code: &str) -> Vec<String> {
+    until_says(site, CODES, code).await;
+    let query = format!(
+        "SELECT s->>'command' FROM gundb.problem, jsonb_array_elements(steps) s
+          WHERE code = '{code}' AND s->>'command' !~ '^SELECT \\*|close_conflicts' ORDER BY subject DESC"
+    );
+    site.rows(&query).await.concat()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn edit_that_a_move_has_missed_warns_and_only_the_hub_can_repeat_it() {
+    let firm = Firm::new(SCOPES).await;
+    let (hub, north, south) = (&firm.hub, firm.shop("north", "north").await, firm.shop("south", "south").await);
+    until_says(&north, SALES, "[n:north:1]").await;
+    cut(&north).await;
+    north.run("UPDATE sale SET code = 'edited'").await;
+    hub.run(MOVE).await;
+    heal(&north).await;
+    assert!(commands(&north, "write_lost_to_move").await.is_empty());
+    assert_eq!(north.refusal("SELECT gundb.revert(winner) FROM gundb.table_conflicts('sale')").await, "55000");
+    hub.run(&commands(hub, "write_lost_to_move").await.concat()).await;
+    hub.run("SELECT gundb.close_conflicts('sale')").await;
+    until(&south, "SELECT count(*) = 1 FROM sale WHERE code = 'edited'").await;
+    for site in [hub, &north, &south] {
+        until_says(site, CODES, "[]").await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn hub_reverts_a_move_with_its_children_or_not_at_all() {
+    let firm = Firm::new(SCOPES).await;
+    let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
+    hub.run(MOVE).await;
+    until_says(&north, LINES, "[]").await;
+    let revert = |keys: &str| {
+        format!(
+            r#"SELECT gundb.revert('scope/south', ARRAY(SELECT id FROM tracked."scope/south" WHERE key = ANY ('{keys}')))"#
+        )
+    };
+    assert_eq!(hub.refusal(&revert("{sale/n}")).await, "55000");
+    hub.run(&revert("{sale/n, line/n}")).await;
+    until_says(&north, LINES, "[n:north]").await;
+    assert_eq!(hub.value(SALES).await, "[n:north:1 secret:south:1]");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn restored_hub_warns_of_half_a_move_and_brings_the_row_back() {
+    let firm = Firm::new(SCOPES).await;
+    let north = firm.shop("north", "north").await;
+    let (code, backup) = (firm.hub.value("SELECT gundb.recovery_code()").await, dump(&firm.server, "hub"));
+    firm.hub.run(MOVE).await;
+    until_says(&north, LINES, "[]").await;
+    assert_eq!(firm.hub.value(CODES).await, "[]");
+    let hub = restore_hub(&firm, &north, &code, &backup).await;
+    heal(&north).await;
+    until(&hub, "SELECT count(*) = 2 FROM gundb.problem WHERE code = 'move_incomplete'").await;
+    hub.run(&commands(&hub, "move_incomplete").await.concat()).await;
+    until_says(&north, LINES, "[n:north]").await;
+    until_says(&hub, CODES, "[]").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn move_does_not_replace_a_pending_namesake() {
+    let firm = Firm::new(SCOPES).await;
+    let south = firm.shop("south", "south").await;
+    south.run("INSERT INTO sale VALUES ('n', 'south')").await;
+    until(&firm.hub, "SELECT count(*) = 1 FROM gundb.pending").await;
+    assert_eq!(firm.hub.refusal(MOVE).await, "55000");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn site_with_both_scopes_keeps_its_own_values_and_swaps_unique_ones() {
+    let firm = Firm::new(&SCOPES.replace(r#""sum": ["total"]"#, r#""exclude": ["total"]"#)).await;
+    let (hub, district) = (&firm.hub, firm.shop("district", "north,south").await);
+    const CODES_OF_SALES: &str = "SELECT string_agg(code, ', ' ORDER BY id) FROM sale";
+    hub.run("UPDATE sale SET code = 'own' WHERE id = 'n'").await;
+    until_says(&district, CODES_OF_SALES, "own, secret code").await;
+    district
+        .run("UPDATE sale SET code = NULL; UPDATE sale SET code = CASE id WHEN 'n' THEN 'secret code' ELSE 'own' END")
+        .await;
+    until_says(hub, CODES_OF_SALES, "secret code, own").await;
+    district.run(MOVE).await;
+    until_says(hub, SALES, "[n:south:1 secret:south:1]").await;
+    assert_eq!(hub.number("SELECT count(*) FROM gundb.conflict").await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn parent_in_a_scope_that_a_shop_lacks_makes_no_orphan_there() {
+    let firm = Firm::new(&format!("ALTER TABLE sale ADD refund_of text REFERENCES sale; {SCOPES}")).await;
+    let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
+    hub.run("INSERT INTO sale VALUES ('refund', 'north', NULL, 0, 'secret')").await;
+    until_says(&north, SALES, "refund").await;
+    assert_eq!(north.value(CODES).await, "[]");
+    cut(&north).await;
+    north.run("UPDATE sale SET refund_of = 'n' WHERE id = 'refund'").await;
+    hub.run("DELETE FROM sale WHERE id = 'n'").await;
+    heal(&north).await;
+    until_says(&north, CODES, "[orphans]").await;
+}
+
+async fn forget_at_once(firm: &Firm) {
+    firm.hub.run("ALTER SYSTEM SET gundb.forget_after = 0").await;
+    firm.hub.run("SELECT pg_reload_conf()").await;
+}
+
+async fn until_destroyed(hub: &Session, shop: &Session) {
+    eventually(async || {
+        for site in [hub, shop] {
+            site.run("SELECT gundb.acknowledge()").await;
+        }
+        let states =
+            hub.value("SELECT string_agg(DISTINCT concat_ws(': ', state, reason), ', ') FROM gundb.forgotten").await;
+        Some(states).filter(|states| states.split(", ").any(|state| !state.starts_with("destroyed")))
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn order_follows_a_row_to_its_former_keys_and_spares_a_later_row_there() {
+    let firm = Firm::new(SCOPES).await;
+    let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
+    forget_at_once(&firm).await;
+    hub.run("INSERT INTO sale VALUES ('first', 'north', 'her name'), ('reused', 'north', 'his name')").await;
+    hub.run("UPDATE sale SET id = id || ' moved', shop = 'south' WHERE code ~ 'name'").await;
+    hub.run("INSERT INTO sale VALUES ('reused', 'north', 'a stranger')").await;
+    until_says(&north, SALES, "[n:north:1 reused:north:0]").await;
+    hub.run("SELECT gundb.forget_all('first moved'), gundb.forget('sale', 'reused moved')").await;
+    until_destroyed(hub, &north).await;
+    for site in ["hub", "north"] {
+        let stored = dump(&firm.server, site);
+        assert!(
+            !stored.contains("her name") && !stored.contains("his name") && stored.contains("a stranger"),
+            "{site}"
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn past_of_a_misfiled_row_is_forgotten_in_one_scope() {
+    let firm = Firm::new(SCOPES).await;
+    let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
+    forget_at_once(&firm).await;
+    hub.run(MOVE).await;
+    hub.run("SELECT gundb.forget('scope/north', 'sale/n')").await;
+    until_says(hub, "SELECT string_agg(reason, '') FROM gundb.forgotten", "line (in scope/north only)").await;
+    hub.run("SELECT gundb.forget_all('sale/n', '{scope/north}')").await;
+    until_destroyed(hub, &north).await;
+    assert_eq!(north.number("SELECT count(*) FROM gundb.event WHERE key LIKE '%/n'").await, 0);
+    assert_eq!(hub.value(LINES).await, "[n:south secret line:south]");
+}
