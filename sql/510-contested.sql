@@ -32,4 +32,4 @@ CREATE FUNCTION gundb.review_conflicts() RETURNS bigint
 COMMENT ON FUNCTION gundb.review_conflicts() IS
     'Does at once what the worker does every ten minutes: finds the keys that may have conflicts in new, rebuilt and '
     'restored views and tracked tables, and drops settled keys from that list. Returns the number of keys in it. It '
-    'changes no result, only the time that gundb.conflict takes.';
+    'also counts the orphans of large tables. It changes only what health knows, and the time that gundb.conflict takes.';

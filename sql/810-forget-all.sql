@@ -18,8 +18,9 @@ CREATE FUNCTION gundb.forget_preview(key text, streams text[] DEFAULT NULL)
 COMMENT ON FUNCTION gundb.forget_preview(text, text[]) IS
     'Lists what gundb.forget_all would do, and changes nothing: the streams and tracked tables that have the key, the '
     'former keys of its rows, and all rows that refer to those by foreign keys, also in untracked tables. action: '
-    'forget, by an order for all sites; delete, at this site; or unlink, for a foreign key with ON DELETE SET NULL or '
-    'SET DEFAULT. streams: look for the key only in these. The caller must own the tables of the streams.';
+    'forget, by an order for all sites; delete, at this site; unlink, for a foreign key with ON DELETE SET NULL or '
+    'SET DEFAULT; or keep, for a declared reference. streams: look for the key only in these. The caller must own the '
+    'tables of the streams.';
 
 CREATE FUNCTION gundb.forget_all(
     key text, streams text[] DEFAULT NULL, keep json DEFAULT '{}', OUT id uuid, OUT events bigint, OUT rows bigint

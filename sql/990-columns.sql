@@ -10,7 +10,7 @@ COMMENT ON COLUMN gundb.conflict.kind IS
     'another author deleted; clash: a write gave way to a row that had its unique value first; same: two authors '
     'changed a number to the same value, so one of two increments may be lost (make the column a sum); twice: two '
     'authors inserted one key, and its sum has both amounts; orphan: a row has no parent, or refers to a value that '
-    'clashed.';
+    'clashed; overlap: an act may count twice, or only in part; dropped: a write to a column that was dropped here.';
 COMMENT ON COLUMN gundb.conflict.stream IS 'Stream of the events.';
 COMMENT ON COLUMN gundb.conflict.view IS 'View or tracked table that shows the conflict; NULL for kind id.';
 COMMENT ON COLUMN gundb.conflict.key IS

@@ -19,6 +19,16 @@ COMMENT ON COLUMN gundb.stream.oldest_unsent IS 'Age of the oldest of those.';
 -- include 460-orphans.sql orphan_query
 -- replace 460-orphans.sql orphans_by
 
+-- replace 510-contested.sql review_conflicts
+-- replace 810-forget-all.sql forget_preview
+COMMENT ON COLUMN gundb.conflict.kind IS
+    'lww: two authors wrote the same column of a row. delete: one author deleted a row, and another changed it. id: '
+    'two events with different content have the same id. In tracked tables also deleted: a write to a row that '
+    'another author deleted; clash: a write gave way to a row that had its unique value first; same: two authors '
+    'changed a number to the same value, so one of two increments may be lost (make the column a sum); twice: two '
+    'authors inserted one key, and its sum has both amounts; orphan: a row has no parent, or refers to a value that '
+    'clashed; overlap: an act may count twice, or only in part; dropped: a write to a column that was dropped here.';
+
 -- include 535-accounts.sql
 UPDATE gundb.losses_watched SET held = gundb.site_clock();
 -- The worker looks through the histories of tables once, for what the last version has lost.

@@ -78,7 +78,7 @@ INSERT INTO topic (page, title, introduction, names) VALUES
      '{check_health, health_checks, health_finding, judge_health, judge_keys, judge_members, judge_retention, judge_self_check,
        judge_sites, server_problems, table_problems, disk_free}'),
     (2, 'Steps of other functions', 'gundb runs these when they are needed.',
-     '{check_loading, clashed_values, open_table, orphans_by, publish_schema, restamp_events, review_conflicts, setval, sign_of_life, strays,
+     '{check_loading, clashed_values, is_orphan, open_table, orphan_query, orphans_by, publish_schema, restamp_events, review_conflicts, setval, sign_of_life, strays,
        table_foreign_keys, table_sequences}'),
     (2, 'Sessions and couriers', 'Peers and `gundb run` call these to speak the [protocol](protocol.md).',
      '{session_start, session_offer, session_handshake, session_sign, session_accept, sync_obstacle,

@@ -1,6 +1,7 @@
 //! SQL functions that list, and forget, everything that one key reaches.
 
 use crate::error::{Error, Result, state};
+use crate::forget::moved;
 use crate::forget::reach::{Action, Reach};
 use crate::forget::request::{Giver, new_id, warn_of_reparented};
 use crate::pg::boundary::warning_with_hint;
@@ -47,7 +48,7 @@ sql_function! {
     fn gundb_forget_all(call) {
         let keep = keep(call.text(2).unwrap_or("{}"))?;
         tracking::capture::write_all()?;
-        let Reach { mut items, references, unrelated, .. } = reach(call)?;
+        let Reach { mut items, references, unrelated, is_limited, .. } = reach(call)?;
         if !unrelated.is_empty() {
             return Err(ForgetError::Ambiguous(unrelated).into());
         }
@@ -64,6 +65,9 @@ sql_function! {
         // An order that names no event is reported as unmatched only if it is the first.
         items.sort_by_key(|item| item.events == 0);
         let (first, mut givers, mut events) = (new_id()?, BTreeMap::<StreamId, Giver>::new(), 0);
+        if is_limited {
+            moved::limit(first)?;
+        }
         let orders = items.iter().filter_map(|item| match &item.action {
             Action::Forget(target) => Some((item.stream.as_ref()?, target, &item.key)),
             _ => None,

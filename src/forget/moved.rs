@@ -1,16 +1,22 @@
 //! The places that a row has had in other scopes, where it may have had another key.
 
-use crate::catalog::StreamTable;
+use crate::catalog::{self, StreamTable};
 use crate::error::Result;
 use crate::forget::lives::{Life, Lives};
 use crate::forget::log::Database;
-use crate::tracking::forget::texts_of;
+use crate::tracking::forget::{texts_of, tracked_by};
+use crate::tracking::part::own_stream;
 use crate::tracking::table::{Part, Tracked};
 use gundb_core::forget::{self, Log, Record, Target};
 use gundb_core::tracked::{DELETED, PAIRED, other_half};
-use gundb_core::{Event, StreamId, happened_before};
+use gundb_core::{Event, StreamId, as_text};
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use uuid::Uuid;
+
+/// The type and the key of the definitions that limit an order to one scope.
+const ORDER_LIMITED: &str = "OrderLimited";
+const ORDERS_KEY: &str = "orders/";
 
 /// The events of a row under a former key in another scope.
 pub struct FormerPlace {
@@ -83,49 +89,74 @@ fn orders_for(log: &Database, stream: StreamId, key: &str) -> Result<Vec<Record>
     Ok(all)
 }
 
-/// The other parts of a table in which a forgotten row has events.
-#[derive(Default)]
-pub struct Elsewhere {
-    /// Their streams, if the author of the order did not know them.
-    pub unknown: BTreeSet<String>,
-    /// True if the author knew one, and left it out: the order is for its own scope only.
-    pub is_spared: bool,
+/// Returns true if an order for a scope's key can be meant for that scope alone: its row has gone on to another scope,
+/// or an earlier order was so meant.
+pub fn is_past(log: &Database, scope: &str, key: &str) -> Result<bool> {
+    let stream = StreamId::of_name(scope);
+    let Some(part) = tracked_by(own_stream(scope, key)?)?.and_then(|table| table.part_in(scope)) else {
+        return Ok(false);
+    };
+    let lives = Lives::new(log, stream).of_key(key)?;
+    if lives.is_empty() {
+        return is_limited(&part, &orders_for(log, stream, key)?);
+    }
+    if part.scoping().is_none() || lives.iter().any(|life| life.is_alive) {
+        return Ok(false);
+    }
+    let mut has_left = lives.last().is_some_and(|life| life.events().any(|it| it.kind == DELETED && is_paired(it)));
+    // Moves from before 0.6.0 are not paired.
+    for other in part.with_part(Part::Whole).parts()?.iter().filter(|other| other.stream_name() != scope) {
+        let there = other.with_prefix(part.shown(key).to_owned());
+        has_left |=
+            Lives::new(log, StreamId::of_name(other.stream_name())).of_key(&there)?.iter().any(|it| it.is_alive);
+    }
+    Ok(has_left)
 }
 
-/// Looks for the row of a forgotten key in the other parts of its table.
-pub fn elsewhere(log: &Database, part: &Tracked, key: &str) -> Result<Elsewhere> {
-    let (whole, mut found, mut events) = (part.with_part(Part::Whole), Elsewhere::default(), Vec::new());
+/// Tells all sites that the orders of a call are for their own scope only.
+pub fn limit(first: Uuid) -> Result<()> {
+    catalog::define_for_table(ORDER_LIMITED, ORDERS_KEY, &Limit { order: first })
+}
+
+#[derive(Serialize, Deserialize)]
+struct Limit {
+    /// Id of the call's first order.
+    #[serde(with = "as_text")]
+    order: Uuid,
+}
+
+/// Returns true if there are orders, and their authors have limited them all to the part's scope.
+fn is_limited(part: &Tracked, orders: &[Record]) -> Result<bool> {
+    if orders.is_empty() || part.scoping().is_none() {
+        return Ok(false);
+    }
+    let definitions = catalog::table_definitions(ORDERS_KEY, &[ORDER_LIMITED])?;
+    let limited = BTreeSet::from_iter(definitions.iter().filter_map(|it| Some((it.site, it.data::<Limit>()?.order))));
+    let mut firsts = orders.iter().filter(|order| order.id == order.request).peekable();
+    Ok(firsts.peek().is_some() && firsts.all(|it| limited.contains(&(it.dot.site, it.with.unwrap_or(it.request)))))
+}
+
+/// Returns the streams of the table's other parts in which a forgotten row has events, or None if its orders are
+/// limited to their scope.
+pub fn elsewhere(log: &Database, part: &Tracked, key: &str) -> Result<Option<BTreeSet<String>>> {
+    let (whole, mut found) = (part.with_part(Part::Whole), BTreeSet::new());
     if !whole.is_divided() {
-        return Ok(found);
+        return Ok(Some(found));
     }
     let orders = orders_for(log, StreamId::of_name(part.stream_name()), key)?;
+    if is_limited(part, &orders)? {
+        return Ok(None);
+    }
     for other in whole.all_parts()? {
         let there = other.with_prefix(part.shown(key).to_owned());
-        let first = log.events_of_key(StreamId::of_name(other.stream_name()), &there, 1)?;
-        // An order for the old stream cannot be meant for one scope.
-        events
-            .extend(first.into_iter().map(|event| (other.stream_name().to_owned(), event, other.scoping().is_some())));
+        if !log.events_of_key(StreamId::of_name(other.stream_name()), &there, 1)?.is_empty() {
+            found.insert(other.stream_name().to_owned());
+        }
     }
     let ids = orders.iter().map(|order| order.ids(log)).collect::<Result<Vec<_>>>()?.into_iter().flatten().collect();
-    let halves = other_halves(log, &whole, &ids)?.into_iter().filter(|(stream, _)| stream.name != part.stream_name());
-    events.extend(halves.map(|(stream, event)| (stream.name, event, true)));
-    let mut contexts = Vec::new();
-    for order in orders.iter().filter(|order| order.id == order.request && part.scoping().is_some()) {
-        if let Some(event) = log.event(&order.dot)? {
-            contexts.push((order, log.epoch_clock(&event.epoch_id())?.unwrap_or_default()));
-        }
-    }
-    for (stream, event, is_scope) in events {
-        let knew = |(order, context): &(&Record, _)| {
-            happened_before(&event.dot, event.hlc, order.dot.site, order.dot.lane.run(), order.hlc, context)
-        };
-        if is_scope && contexts.iter().any(knew) {
-            found.is_spared = true;
-        } else {
-            found.unknown.insert(stream);
-        }
-    }
-    Ok(found)
+    let halves = other_halves(log, &whole, &ids)?.into_iter().map(|(stream, _)| stream.name);
+    found.extend(halves.filter(|stream| stream != part.stream_name()));
+    Ok(Some(found))
 }
 
 /// Returns true if two streams are scopes with one value, in any groups.

@@ -8,7 +8,7 @@ use crate::error::{Error, Result, state};
 use crate::forget::claims::{Claims, FormerChild, Parent, Referrers};
 use crate::forget::lives::{Lives, events_of_key};
 use crate::forget::log::Database;
-use crate::forget::moved::{are_of_one_scope, former_places};
+use crate::forget::moved::{are_of_one_scope, former_places, is_past};
 use crate::tracking;
 use crate::tracking::forget::{key_of, property_at, tracked_by, values_of_key};
 use crate::tracking::pinned::Settings;
@@ -67,6 +67,8 @@ pub struct Reach {
     pub with_hidden_rows: BTreeSet<String>,
     /// Keys of the rows that once referred to a row in the list and are not in it, by their tables.
     pub reparented: Reparented,
+    /// True if the items are the past of a row in one scope, which it has left.
+    pub is_limited: bool,
     /// Keys that the rows with the key have had before, and no other rows.
     former_keys: Vec<String>,
     /// Table and key, or table and identity, of the rows that were found.
@@ -82,6 +84,7 @@ impl Reach {
         if let Some([scope]) = names.as_deref()
             && let Some((own, bare)) = key.split_once('/')
             && catalog::scoped_in(scope)?.iter().any(|table| table == own)
+            && is_past(&Database::for_reading()?, scope, key)?
         {
             return Reach::in_scope(bare, own, scope);
         }
@@ -105,7 +108,7 @@ impl Reach {
                 if !catalog::scoped_in(&stream.name)?.is_empty() {
                     let error = Error::new(state::WRONG_OBJECT, format!("stream \"{}\" is a scope", stream.name));
                     return Err(error
-                        .hint("Name the table's own stream and the row's key, or only this scope and TABLE/KEY.")
+                        .hint("Name the table's own stream and the row's key. For a row that has left the scope, name only the scope and TABLE/KEY.")
                         .into());
                 }
                 roots.push((table_of_stream(&stream.name)?, stream));
@@ -151,7 +154,7 @@ impl Reach {
     fn in_scope(key: &str, own_stream: &str, scope: &str) -> Result<Reach> {
         let mut items = Reach::of(key, Some(vec![own_stream.to_owned()]))?.items;
         items.retain(|item| item.stream.as_ref().is_some_and(|stream| are_of_one_scope(&stream.name, scope)));
-        Ok(Reach { items, ..Reach::default() })
+        Ok(Reach { items, is_limited: true, ..Reach::default() })
     }
 
     /// Adds a row of a table that is tracked, or was, and all that refers to it.

@@ -7,7 +7,7 @@ use crate::catalog::{self, ForeignKey, StreamTable};
 use crate::error::Result;
 use crate::forget::claims::{Claims, Parent};
 use crate::forget::log::Database;
-use crate::forget::moved::{self, Elsewhere, are_of_one_scope};
+use crate::forget::moved::{self, are_of_one_scope};
 use crate::forget::reach::{Reparented, declared_references_to, references_to};
 use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::spi;
@@ -106,13 +106,15 @@ fn search_table(
         let part = tracked.part_in(ordered).unwrap_or_else(|| tracked.with_part(Part::Own));
         let mut spared = BTreeSet::new();
         for key in keys {
-            let Elsewhere { unknown, is_spared } = moved::elsewhere(log, &part, key)?;
-            for other in unknown {
+            let Some(others) = moved::elsewhere(log, &part, key)? else {
+                spared.insert(key.clone());
+                continue;
+            };
+            for other in others {
                 let label =
                     format!("{} (in {other}; give the order at this site too)", catalog::quoted_table(part.table)?);
                 tables.entry(key.clone()).or_default().insert(label);
             }
-            spared.extend(is_spared.then(|| key.clone()));
         }
         add_children(log, &part, &(keys - &spared), None, &mut tables, &mut reparented)?;
         add_children(log, &part, &spared, Some(ordered), &mut tables, &mut Reparented::new())?;

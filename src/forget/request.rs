@@ -4,7 +4,7 @@ use crate::catalog::{self, StreamTable};
 use crate::error::{Error, Result, state};
 use crate::forget::lives::Lives;
 use crate::forget::log::Database;
-use crate::forget::moved::former_places;
+use crate::forget::moved::{self, former_places};
 use crate::forget::reach::{Reparented, stream_table};
 use crate::forget::reach::{in_no_scope, places_of, table_of_stream, warn_of_dropped_past, warn_of_namesakes};
 use crate::forget::referring;
@@ -112,6 +112,15 @@ sql_function! {
             return Err(ForgetError::WholeRows.into());
         }
         let (first, mut events, mut givers) = (new_id()?, 0, Vec::new());
+        if let Target::Key(key) = &target
+            && !catalog::scoped_in(&table.name)?.is_empty()
+        {
+            tracking::refusal::refuse_stranger(table.table)?;
+            tracking::capture::write_all()?;
+            if spi::with_latest_snapshot(|| moved::is_past(&Database::for_reading()?, &table.name, key))? {
+                moved::limit(first)?;
+            }
+        }
         for (table, target) in in_scopes(table, target)? {
             let mut giver = Giver::open(table, first)?;
             let forgotten = giver.give(&target, &paths, if givers.is_empty() { first } else { new_id()? })?;

@@ -8,7 +8,7 @@ HEALTH = "SELECT count(*) = {} FROM gundb.problem WHERE code = 'orphans'"
 WALKED = "SELECT count(walked) = 1 FROM gundb.orphan_count"
 PAGES = """
 SELECT sum(heap_blks_read + heap_blks_hit + idx_blks_read + idx_blks_hit)::bigint
-  FROM pg_statio_user_tables WHERE relname IN ('invoice', 'customer')"""
+  FROM pg_statio_user_tables WHERE relid IN ('invoice'::regclass, 'customer'::regclass)"""
 
 
 def pages(site: Server) -> int:

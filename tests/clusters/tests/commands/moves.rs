@@ -152,6 +152,7 @@ async fn past_of_a_misfiled_row_is_forgotten_in_one_scope() {
     let firm = Firm::new(SCOPES).await;
     let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
     forget_at_once(&firm).await;
+    assert_eq!(hub.refusal("SELECT gundb.forget_all('sale/n', '{scope/north}')").await, "42809");
     hub.run(MOVE).await;
     hub.run("SELECT gundb.forget('scope/north', 'sale/n')").await;
     until_says(hub, "SELECT string_agg(reason, '') FROM gundb.forgotten", "line (in scope/north only)").await;
@@ -159,4 +160,15 @@ async fn past_of_a_misfiled_row_is_forgotten_in_one_scope() {
     until_destroyed(hub, &north).await;
     assert_eq!(north.number("SELECT count(*) FROM gundb.event WHERE key LIKE '%/n'").await, 0);
     assert_eq!(hub.value(LINES).await, "[n:south secret line:south]");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn order_in_the_scope_of_a_living_row_stays_open_while_another_scope_has_its_past() {
+    let firm = Firm::new(SCOPES).await;
+    let hub = &firm.hub;
+    forget_at_once(&firm).await;
+    hub.run("INSERT INTO sale VALUES ('x', 'north', 'her name')").await;
+    hub.run("UPDATE sale SET shop = 'south' WHERE id = 'x'").await;
+    hub.run("SELECT gundb.forget('scope/south', 'sale/x')").await;
+    until_says(hub, "SELECT string_agg(reason, '') FROM gundb.forgotten", "in scope/north; give the order").await;
 }
