@@ -123,12 +123,12 @@ fn take_out(ahead: &Ahead) -> Result<Vec<Event>> {
 }
 
 /// Lets a table leave the cuts whose events were taken out. This site's own carried rows count wherever they
-/// are, and the worker states their cut anew.
+/// are, and the worker states their cut anew, unless nothing relies on that cut.
 fn leave_cuts(history: &catalog::StreamTable, own: SiteId, kept: &Clock) -> Result<()> {
     catalog::set_cut(history.stream, CutFor::Draft, None)?;
     for purpose in [CutFor::Rows, CutFor::Window] {
         match catalog::cut(history.stream, purpose)?.filter(|cut| !cut.is_within(kept)) {
-            Some(cut) if cut.site == own && cut.covered <= *kept => {}
+            Some(cut) if cut.site == own && cut.covered <= *kept && needs_cut(history, own, kept)? => {}
             Some(cut) if cut.site == own && !catalog::holes(Some(history.stream))?.is_empty() => {
                 let message = format!("cannot restamp events in the closed history of \"{}\"", history.name);
                 let hint = "Untrack the table and drop its stream. Then restamp, and track it again.";
@@ -139,6 +139,15 @@ fn leave_cuts(history: &catalog::StreamTable, own: SiteId, kept: &Clock) -> Resu
         }
     }
     Ok(())
+}
+
+/// Returns true if this site drops events of a history, or if another site may follow its cut. Any other cut under a
+/// wrong clock would only make recent events final.
+fn needs_cut(history: &catalog::StreamTable, own: SiteId, kept: &Clock) -> Result<bool> {
+    Ok(catalog::has_peered()?
+        || kept.origins().any(|(site, _)| site != own)
+        || catalog::cut(history.stream, CutFor::Window)?.is_some()
+        || !catalog::holes(Some(history.stream))?.is_empty())
 }
 
 /// Ends the current run, records the run of the restamped events, and sets the clock back to now, but after the stamp

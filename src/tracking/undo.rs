@@ -47,7 +47,12 @@ pub fn refuse_final(stream: &str, ids: &[Uuid]) -> Result<()> {
         return Ok(());
     }
     old_stream::refuse_revert(stream, ids)?;
-    keyring::read(|keys| retention::refuse_final(keys.log()?, stream, ids, run::now_ms()))
+    let cut = spi::with_latest_snapshot(|| catalog::cut(gundb_core::StreamId::of_name(stream), catalog::CutFor::Rows))?;
+    keyring::read(|keys| {
+        let log = keys.log()?;
+        retention::refuse_final(log, stream, ids, run::now_ms())?;
+        cut.iter().try_for_each(|cut| retention::refuse_cut(log, stream, ids, cut, run::now_ms()))
+    })
 }
 
 /// Runs `f`, which appends reverts. If the stream is that of a tracked table, what the transaction has changed there

@@ -1,7 +1,7 @@
 //! Cuts of a tracked table whose history is closed after one second.
 
 use crate::retention::{SETTINGS, dial, is_held_up, site};
-use crate::scripted::until;
+use crate::scripted::{eventually, until};
 use gundb_clusters::machine::Machine;
 use gundb_clusters::{Cluster, Postgres, Session, Stop};
 
@@ -333,6 +333,37 @@ async fn rows_that_were_carried_while_the_clock_was_ahead_survive_restamping() {
     hub.run("SELECT gundb.restamp()").await;
     until(&hub, "SELECT last_cut < now() AND NOT EXISTS (SELECT FROM gundb.pending) FROM gundb.retention").await;
     all_show(&[&hub], "1:a:10 2:a:10 3:a:10").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn revert_after_restamping_brings_the_row_back_unless_a_peer_may_follow_the_cut() {
+    let machine = std::sync::Arc::new(Machine::new());
+    let server = Cluster::on(machine.clone(), &Postgres::fifteen(), &SETTINGS);
+    let (hub, alone) = (hub(&server).await, server.database("alone").await);
+    alone.run(&format!("{TABLE}; INSERT INTO stock SELECT i, 'a' FROM generate_series(1, 3) i; {TRACK}")).await;
+    for site in [&hub, &alone] {
+        sell(site).await;
+        site.run("DELETE FROM stock WHERE id = 3").await;
+        site.run("SELECT gundb.close_history('stock', '90 days')").await;
+    }
+    // A cut needs two acknowledgements under the wrong clock, on different days.
+    let days = std::cell::Cell::new(200);
+    eventually(async || {
+        days.set((days.get() + 1).min(360));
+        machine.set_clock(days.get() * 86_400);
+        machine.skip_to(days.get() * 86_400);
+        hub.run("SELECT pg_reload_conf()").await;
+        (hub.value(IS_CUT).await != "t" || alone.value(IS_CUT).await != "t").then(|| "no cut yet".to_owned())
+    })
+    .await;
+    machine.set_clock(0);
+    let revert = "SELECT gundb.revert('stock', ARRAY(SELECT id FROM tracked.stock WHERE type = 'Deleted'))";
+    hub.run("SELECT gundb.restamp()").await;
+    assert_eq!(hub.refusal(revert).await, "55000");
+    alone.run("SELECT gundb.restamp()").await;
+    alone.run(revert).await;
+    assert_eq!(alone.value(ROWS).await, "1:a:10 2:a:10 3:a:10");
+    all_show(&[&alone], "1:a:10 2:a:10 3:a:10").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

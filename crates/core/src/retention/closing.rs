@@ -239,9 +239,27 @@ pub fn refuse_final<L: RetainedLog<Error: From<Final>>>(
     let ends = closings.iter().skip(1).map(|(_, next)| next.hlc.millis()).chain([now_ms]);
     let closed =
         closings.iter().zip(ends).filter_map(|((one, _), end_ms)| Some(stamp(end_ms.saturating_sub(one.after_ms?))));
-    let Some(before) = closed.chain(Cuts::read(log, stream)?.0.last().map(|cut| cut.before)).max() else {
-        return Ok(());
-    };
+    let before = closed.chain(Cuts::read(log, stream)?.0.last().map(|cut| cut.before)).max();
+    before.map_or(Ok(()), |before| refuse_before(log, stream, ids, before))
+}
+
+/// Like [`refuse_final`], for the cut that a table's rows follow. Its definition may not count, as after a restamp.
+pub fn refuse_cut<L: RetainedLog<Error: From<Final>>>(
+    log: &L,
+    stream: &str,
+    ids: &[Uuid],
+    cut: &Cut,
+    now_ms: u64,
+) -> Result<(), L::Error> {
+    if cut.covered.is_empty() { Ok(()) } else { refuse_before(log, stream, ids, cut.before.min(stamp(now_ms))) }
+}
+
+fn refuse_before<L: RetainedLog<Error: From<Final>>>(
+    log: &L,
+    stream: &str,
+    ids: &[Uuid],
+    before: Hlc,
+) -> Result<(), L::Error> {
     for &id in ids {
         let (mut next, mut met) = (Some(id), BTreeSet::new());
         while let Some(named) = next.filter(|named| met.insert(*named)) {

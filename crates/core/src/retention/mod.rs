@@ -49,7 +49,7 @@ use crate::tracked::Cut;
 use crate::{Clock, Dot, Event, Hlc, SiteId, StreamId};
 
 pub use announcement::Announcement;
-pub use closing::{ClosedHistory, Final, refuse_final};
+pub use closing::{ClosedHistory, Final, refuse_cut, refuse_final};
 pub use cut_time::CutTime;
 pub use cuts::{Cuts, HISTORY_CUT, cut_to_restore, late_events, late_rows, uncovered};
 pub use gate::{Delay, Gate};
