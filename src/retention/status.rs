@@ -81,6 +81,9 @@ pub fn check() -> Result<Finding> {
     let name_of = |site| names.get(&site).cloned().unwrap_or_default();
     let mut of_views = retention::unagreed_views(&log, &settings, |stream| Site.view_names(stream), Tool::Sql)?;
     of_views.extend(problems_of_kept_views(&log)?);
+    let name_if_present =
+        |site| (!members::read(&log)?.is_gone(site)).then(|| catalog::name_of_site(&site)).transpose();
+    of_views.extend(kept::repeats::problems(&log, &settings, name_if_present)?);
     Ok(retention::finding(&gaps, &settings, &blockers, of_views, name_of, Tool::Sql))
 }
 

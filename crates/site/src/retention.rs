@@ -220,6 +220,8 @@ pub struct Review {
     pub unmoved: BTreeSet<String>,
     /// The histories of tables that are closed, or were.
     pub histories: Vec<String>,
+    /// The streams whose new events may repeat ids that a site with a kept view has dropped.
+    pub unreviewed: Vec<String>,
     /// Time until the next review is due.
     pub pause_ms: Option<u64>,
 }
@@ -309,6 +311,7 @@ fn find_work<B: Backend>(site: &B, input: &UpkeepInput, due: &mut Due) -> Result
         retained,
         unmoved,
         histories: stored(site, closed)?,
+        unreviewed: crate::kept::repeats::unreviewed(log, &settings)?,
         pause_ms: settings.own().filter_map(Setting::pause_ms).chain(due_in_ms).min(),
     }))
 }

@@ -67,6 +67,8 @@ pub enum Step {
     Acknowledge { terms: Terms },
     /// [`retention::review`]
     ReviewRetention,
+    /// [`kept::repeats::review`]
+    FindRepeatedIds { stream: String },
     /// [`dropping::move_window`]
     MoveWindow { stream: String },
     /// [`dropping::delete_some`]
@@ -117,6 +119,7 @@ impl Step {
                 Acknowledged::Until(pause_ms) => Outcome::Pause(pause_ms),
             }),
             Step::ReviewRetention => retention::review(site).map(Outcome::Retention),
+            Step::FindRepeatedIds { stream } => kept::repeats::review(site, stream).map(Outcome::Pause),
             Step::MoveWindow { stream } => {
                 let awaits_cut = dropping::move_window(site, stream)?;
                 Ok(if awaits_cut { Outcome::Pause(Some(AWAITED_CUT_MS)) } else { done(()) })
@@ -144,7 +147,7 @@ impl Step {
             | Step::ForgetKeptRows { .. }
             | Step::AnswerRecall { .. }
             | Step::Acknowledge { .. } => Duty::Orders,
-            Step::ReviewRetention | Step::MoveWindow { .. } => Duty::Retention,
+            Step::ReviewRetention | Step::FindRepeatedIds { .. } | Step::MoveWindow { .. } => Duty::Retention,
             Step::Delete { .. } | Step::EndRun { .. } => Duty::Deletion,
             Step::ReviewDelivery | Step::AskForOwnEvents => Duty::Delivery,
         }
@@ -168,6 +171,7 @@ impl fmt::Display for Step {
             Step::Acknowledge { .. } => f.write_str("acknowledge"),
             Step::ReviewDelivery => f.write_str("look for stranded changes"),
             Step::AskForOwnEvents => f.write_str("get dropped events of this site back"),
+            Step::FindRepeatedIds { stream } => write!(f, "look for repeated ids in stream \"{stream}\""),
             Step::ReviewRetention => f.write_str("look for old events"),
             Step::MoveWindow { stream } | Step::Delete { stream, .. } | Step::EndRun { stream } => {
                 write!(f, "drop old events of stream \"{stream}\"")

@@ -275,6 +275,9 @@ impl Upkeep {
         };
         let pause = review.pause_ms.map_or(IDLE, Duration::from_millis).max(Timer::PAUSE_MIN);
         let mut pause = pause.min(host.cut(&review.histories)?);
+        for stream in review.unreviewed {
+            pause = pause.min(self.pause(host.run(&Step::FindRepeatedIds { stream })?, RETENTION_RETRY));
+        }
         for stream in review.retained {
             if !review.unmoved.contains(&stream) {
                 pause = pause.min(self.pause(host.run(&Step::MoveWindow { stream: stream.clone() })?, RETENTION_RETRY));

@@ -380,15 +380,20 @@ impl Settings {
         self.stated(site, stream).is_none()
     }
 
+    /// Returns the settings that name this site as their keeper, with their sites.
+    pub fn kept_here(&self) -> impl Iterator<Item = (SiteId, &Setting)> {
+        let all = self.all.iter().map(|((site, _), (setting, _))| (*site, setting));
+        all.filter(|(_, setting)| setting.is_kept_by(self.own))
+    }
+
     /// Returns the members whose keeper this site is for a stream, with their settings.
     pub fn dependants<'a>(
         &'a self,
         members: &'a Members,
         stream: &'a str,
     ) -> impl Iterator<Item = (SiteId, &'a Setting)> {
-        let all = self.all.iter().map(|((site, _), (setting, _))| (*site, setting));
-        let all = all.filter(move |(_, one)| covers(&one.stream, stream) || covers(stream, &one.stream));
-        all.filter(move |(site, one)| one.is_kept_by(self.own) && !members.is_gone(*site))
+        let all = self.kept_here().filter(move |(_, one)| covers(&one.stream, stream) || covers(stream, &one.stream));
+        all.filter(move |(site, _)| !members.is_gone(*site))
     }
 
     /// Checks a setting that this site is about to state.

@@ -38,7 +38,7 @@ pub enum Kept {
     Accept {
         /// Name of the view
         name: String,
-        /// One of reverts, left-out, definition, missed-orders and restored, or the id of an order to forget
+        /// The word that health names, such as reverts or repeated, or the id of an order to forget
         problem: String,
     },
 }

@@ -89,6 +89,8 @@ pub(crate) fn finding(edge: &Edge) -> Result<Finding> {
         let entries = kept_entries(log.parts().0);
         of_views.extend(gundb_site::kept::problems(&log, entries, &view.local(), &missed, Tool::Shell)?);
     }
+    let name_if_present = |site| Ok((!log.members()?.is_gone(site)).then(|| definitions.site_name(site)));
+    of_views.extend(gundb_site::kept::repeats::problems(&log, &settings, name_if_present)?);
     Ok(retention::finding(
         &gaps,
         &settings,

@@ -6,18 +6,18 @@ use gundb_core::fold::KeptRow;
 use gundb_core::forget::{Log, NewEvent};
 use gundb_core::retention::{KeptState, is_tracked};
 use gundb_core::sync::filter::system_stream;
-use gundb_core::{Event, Json, Limits, StreamId};
+use gundb_core::{Event, Json, Limits, SiteId, StreamId};
 use gundb_trust::signatures::new_hellos;
 use uuid::Uuid;
 
 use super::entries::of_site;
-use super::health::{DEFINITION, FORGOTTEN, LEFT_OUT, MISSED_ORDERS, RESTAMPED, RESTORED, REVERTS};
+use super::health::{DEFINITION, FORGOTTEN, LEFT_OUT, MISSED_ORDERS, REPEATED, RESTAMPED, RESTORED, REVERTS};
 use super::{Kept, KeptError, LocalView, forgetting};
 use crate::Backend;
 
 // Actions in the events that record the calls.
-const KEPT: &str = "kept";
-const DISCARDED: &str = "discarded";
+pub(super) const KEPT: &str = "kept";
+pub(super) const DISCARDED: &str = "discarded";
 
 /// A call about the kept state of a view.
 #[derive(Debug, Clone)]
@@ -71,17 +71,31 @@ pub(crate) fn resume<B: Backend>(site: &mut B, stream: &str) -> Result<(), B::Er
     Ok(())
 }
 
-/// Returns the ids of the states that this site has begun and not discarded, and lacks, by the names of their views.
-fn lost_states<L: Log>(log: &L, stream: &str) -> Result<BTreeMap<String, Uuid>, L::Error> {
+/// A call as its event records it.
+pub(super) struct Call {
+    pub view: String,
+    pub state: Uuid,
+    pub action: String,
+    pub at_ms: u64,
+}
+
+/// Returns the calls of a site about the views of a stream, in total order.
+pub(super) fn calls<L: Log>(log: &L, stream: &str, site: SiteId) -> Result<Vec<Call>, L::Error> {
     let read = |event: &Event| {
         let Json::Object(data) = Json::parse(&event.data, Limits::default()).ok()? else { return None };
         let text = |name| if let Json::String(text) = data.get(name)? { Some(text.clone()) } else { None };
-        Some((text("view")?, text("state")?.parse::<Uuid>().ok()?, text("action")?))
+        let state = text("state")?.parse().ok()?;
+        Some(Call { view: text("view")?, state, action: text("action")?, at_ms: event.hlc.millis() })
     };
-    let mut calls = log.events_of_key(system_stream(), &key_of(stream), usize::MAX)?;
-    calls.sort_by(Event::cmp_total);
+    let mut events = log.events_of_key(system_stream(), &key_of(stream), usize::MAX)?;
+    events.sort_by(Event::cmp_total);
+    Ok(events.iter().filter(|event| event.dot.site == site).filter_map(read).collect())
+}
+
+/// Returns the ids of the states that this site has begun and not discarded, and lacks, by the names of their views.
+fn lost_states<L: Log>(log: &L, stream: &str) -> Result<BTreeMap<String, Uuid>, L::Error> {
     let mut lost = BTreeMap::new();
-    for (view, id, action) in calls.iter().filter(|event| event.dot.site == log.site()).filter_map(read) {
+    for Call { view, state: id, action, .. } in calls(log, stream, log.site())? {
         match action.as_str() {
             KEPT => drop(lost.insert(view, id)),
             DISCARDED => lost.retain(|_, other| *other != id),
@@ -140,6 +154,8 @@ fn accept<B: Backend>(site: &mut B, view: &LocalView, problem: &str) -> Result<(
     match (problem, problem.parse()) {
         (REVERTS, _) => site.delete_kept(&kept.reverts())?,
         (FORGOTTEN, _) => site.delete_kept(&kept.forgotten())?,
+        // The keeper has warned, and reads the event that records this call.
+        (REPEATED, _) => {}
         (LEFT_OUT, _) => state.left_out = 0,
         (DEFINITION, _) => {
             if std::mem::replace(&mut state.basis, view.basis()) != state.basis && !state.clock.is_empty() {

@@ -15,6 +15,7 @@ pub(super) const DEFINITION: &str = "definition";
 pub(super) const MISSED_ORDERS: &str = "missed-orders";
 pub(super) const RESTORED: &str = "restored";
 pub(super) const RESTAMPED: &str = "restamped";
+pub(super) const REPEATED: &str = "repeated";
 pub(super) const FORGOTTEN: &str = "forgotten";
 
 /// Returns the problems of a kept view, for the health check `retention`, given the orders that this site has missed.
@@ -42,7 +43,7 @@ pub fn problems<L: RetainedLog<Error: From<KeptError>>>(
                 tool.call("kept_keys", "view kept-keys", &view.name),
             )
             .command("Discard each row that tells of it by", discard)
-            .command("Once none does, run", accept(view, word, tool))
+            .command("Once none does, run", accept(&view.name, word, tool))
     };
     if state.lacks_any_of(missed) {
         problems.push(
@@ -63,16 +64,16 @@ pub fn problems<L: RetainedLog<Error: From<KeptError>>>(
             Some(KeptContent::Unknown) => may_have(&format!("order {id}, which stays open"), &id),
             Some(KeptContent::Hidden) if !request.is_in_force() && is_lost()? => {
                 warning(format!("The rows of view {name} that order {id} has hidden are gone, as after a dump."))
-                    .command("A base backup may have them. To do without them, run", accept(view, &id, tool))
+                    .command("A base backup may have them. To do without them, run", accept(&view.name, &id, tool))
             }
             Some(KeptContent::Hidden) if restored_ms(log, [&request])?.is_some() => warning(format!(
                 "Order {id} was restored with events that the hidden rows of view {name} may have too."
             ))
-            .command("If all old events have come back, destroy those rows by", accept(view, RESTORED, tool))
-            .command("To show them, so that some events count twice, run", accept(view, &id, tool)),
+            .command("If all old events have come back, destroy those rows by", accept(&view.name, RESTORED, tool))
+            .command("To show them, so that some events count twice, run", accept(&view.name, &id, tool)),
             Some(KeptContent::Hidden) if !request.is_in_force() => {
                 warning(format!("Order {id} hides kept rows of view {name}, and is stopped or not trusted."))
-                    .command("To show the rows again, run", accept(view, &id, tool))
+                    .command("To show the rows again, run", accept(&view.name, &id, tool))
                     .command("To destroy them, run", tool.call("approve_forgetting", "forgotten approve", &id))
             }
             _ => continue,
@@ -121,13 +122,13 @@ fn stale(
     let problem = |(word, fault): (&str, String)| {
         Problem::warning(Code::KeptStateStale, format!("The kept rows of view {} {fault}.", view.name))
             .about(&view.name)
-            .command("To go on with them as they are, run", accept(view, word, tool))
+            .command("To go on with them as they are, run", accept(&view.name, word, tool))
     };
     [reverts, forgotten, left_out, definition, restamped].into_iter().flatten().map(problem).collect()
 }
 
-fn accept(view: &LocalView, word: &str, tool: Tool) -> String {
-    let name = tool.quote(&view.name);
+pub(super) fn accept(view: &str, word: &str, tool: Tool) -> String {
+    let name = tool.quote(view);
     tool.either(
         format!("SELECT gundb.accept_kept_state({name}, '{word}');"),
         format!("gundb view accept-kept {name} {word}"),

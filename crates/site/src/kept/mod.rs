@@ -9,6 +9,7 @@
 //! | `action` | the owner's calls |
 //! | `settle` | events that are about to be dropped, and reverts that come too late |
 //! | `forgetting` | orders to forget |
+//! | [`repeats`] | ids that come again after they were dropped, as the keeper finds them |
 //! | `health` | warnings about all that kept state cannot follow |
 //!
 //! [`KeptRow`]: gundb_core::fold::KeptRow
@@ -17,6 +18,7 @@ mod action;
 mod entries;
 mod forgetting;
 mod health;
+pub mod repeats;
 mod settle;
 
 use std::collections::BTreeSet;

@@ -276,6 +276,25 @@ async fn keeper_does_not_destroy_old_events_that_a_restore_has_missed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn keeper_tells_of_an_id_that_comes_again_after_it_was_dropped() {
+    let mut fleet = Fleet::new().await;
+    let sales = [sale("'a'", 0, 1, "a"), sale("'a'", 0, 2, "b")];
+    for sale in &sales {
+        fleet.world.hub.run(sale).await;
+    }
+    fleet.pass(40).await;
+    assert_eq!(fleet.world.problem("kept_state_stale").await, "");
+    fleet.shop.run(&sales[0]).await;
+    fleet.sync().await;
+    // A definition wakes the worker.
+    fleet.world.hub.run("SELECT gundb.create_stream('notes')").await;
+    let is_told = "EXISTS (SELECT FROM gundb.problem WHERE message LIKE 'The kept view %total% at shop may count%')";
+    until(&fleet.world.hub, &format!("SELECT {is_told}")).await;
+    fleet.shop.run("SELECT gundb.accept_kept_state('total', 'repeated')").await;
+    until(&fleet.world.hub, &format!("SELECT NOT {is_told}")).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn restamp_of_a_settled_id_is_told() {
     let mut fleet = Fleet::new().await;
     let id = "00000000-0000-0000-0000-000000000001";

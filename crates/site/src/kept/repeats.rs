@@ -1,0 +1,134 @@
+//! Ids that come again after a site with a kept view may have dropped them. That site counts them twice and cannot know
+//! it, so its keeper looks for them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use gundb_core::forget::Log;
+use gundb_core::health::{Code, Problem, Tool};
+use gundb_core::retention::{RetainedLog, Settings};
+use gundb_core::{Clock, Dot, SiteId, StreamId, as_text};
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use super::action::{DISCARDED, KEPT, calls};
+use super::health::{REPEATED, accept};
+use crate::Backend;
+
+/// Events that one step looks at.
+const EVENTS_AT_ONCE: usize = 2_000;
+
+/// The keeper's note about one stream.
+#[derive(Default, Serialize, Deserialize)]
+struct Note {
+    #[serde(with = "as_text")]
+    reviewed: Clock,
+    /// For each site, the time and the id of the last event that came again after that site's retention.
+    last: BTreeMap<Uuid, (u64, Uuid)>,
+}
+
+impl Note {
+    fn name<L: Log>(log: &L, stream: &str) -> String {
+        format!("repeats/{}/{stream}", log.site())
+    }
+
+    fn read<L: RetainedLog>(log: &L, stream: &str) -> Result<Note, L::Error> {
+        let note = log.gate_note(&Note::name(log, stream))?;
+        Ok(note.and_then(|note| serde_json::from_str(&note).ok()).unwrap_or_default())
+    }
+}
+
+/// A kept view of a site whose keeper this one is.
+struct Watched {
+    stream: String,
+    site: SiteId,
+    keep_ms: u64,
+    view: String,
+    /// The time at which its owner began to keep it, or last accepted repeated ids.
+    since_ms: u64,
+}
+
+fn watched<L: Log>(log: &L, settings: &Settings) -> Result<Vec<Watched>, L::Error> {
+    let mut all = Vec::new();
+    for (site, setting) in settings.kept_here() {
+        let Some(keep_ms) = setting.keep_ms else { continue };
+        let mut views = BTreeMap::new();
+        for call in calls(log, &setting.stream, site)? {
+            if call.action == DISCARDED {
+                views.retain(|_, (state, _)| *state != call.state);
+            } else if call.action == KEPT || call.action.strip_prefix("accepted ") == Some(REPEATED) {
+                views.insert(call.view, (call.state, call.at_ms));
+            }
+        }
+        let one = |(view, (_, since_ms))| Watched { stream: setting.stream.clone(), site, keep_ms, view, since_ms };
+        all.extend(views.into_iter().map(one));
+    }
+    Ok(all)
+}
+
+/// Returns the streams of such views that have events which [`review`] has yet to look at.
+pub(crate) fn unreviewed<L: RetainedLog>(log: &L, settings: &Settings) -> Result<Vec<String>, L::Error> {
+    let mut found = Vec::new();
+    for stream in BTreeSet::from_iter(watched(log, settings)?.into_iter().map(|one| one.stream)) {
+        let (id, reviewed) = (StreamId::of_name(&stream), Note::read(log, &stream)?.reviewed);
+        let is_new = |head: Dot| head.stream == id && !reviewed.covers(&head);
+        found.extend(log.clock()?.iter().any(is_new).then_some(stream));
+    }
+    Ok(found)
+}
+
+/// Looks for repeated ids among the next events of a stream. Returns 0 if events are left, as a pause.
+pub fn review<B: Backend>(site: &mut B, stream: &str) -> Result<Option<u64>, B::Error> {
+    let (name, note, is_full) = site.in_snapshot(|| {
+        let (log, id) = (&*site.log()?, StreamId::of_name(stream));
+        let (mut note, mut ids) = (Note::read(log, stream)?, BTreeSet::new());
+        let mut left = EVENTS_AT_ONCE;
+        for head in log.clock()?.restrict_to_streams(|other| other == id).iter() {
+            while left > 0 && !note.reviewed.covers(&head) {
+                let next = log.event_from(&Dot { seq: note.reviewed.get(head.site, id, head.lane) + 1, ..head })?;
+                note.reviewed.advance(next.as_ref().map_or(&head, |event| &event.dot));
+                ids.extend(next.filter(|event| !event.kind.starts_with("gundb.")).map(|event| event.id));
+                left -= 1;
+            }
+        }
+        let mut times = BTreeMap::<Uuid, (u64, u64)>::new();
+        for event in log.events_of_ids(id, &ids)? {
+            let at_ms = event.hlc.millis();
+            let (first_ms, last_ms) = times.entry(event.id).or_insert((at_ms, at_ms));
+            (*first_ms, *last_ms) = (at_ms.min(*first_ms), at_ms.max(*last_ms));
+        }
+        for one in watched(log, &Settings::read(log)?)?.iter().filter(|one| one.stream == stream) {
+            let late = times.iter().filter(|(_, (first_ms, last_ms))| last_ms - first_ms > one.keep_ms);
+            let last = late.map(|(id, (_, last_ms))| (*last_ms, *id)).chain(note.last.get(&one.site.0).copied()).max();
+            note.last.extend(last.map(|last| (one.site.0, last)));
+        }
+        Ok((Note::name(log, stream), note, left == 0))
+    })?;
+    site.set_gate_note(&name, &serde_json::to_string(&note).unwrap_or_default())?;
+    Ok(is_full.then_some(0))
+}
+
+/// Returns a problem for each kept view of another site that may count an id twice, for the health check `retention`.
+/// `name_of` returns None for a site that is gone.
+pub fn problems<L: RetainedLog>(
+    log: &L,
+    settings: &Settings,
+    name_of: impl Fn(SiteId) -> Result<Option<String>, L::Error>,
+) -> Result<Vec<Problem>, L::Error> {
+    let mut problems = Vec::new();
+    for Watched { stream, site, view, since_ms, .. } in watched(log, settings)? {
+        let last = Note::read(log, &stream)?.last.remove(&site.0);
+        let Some((_, id)) = last.filter(|(at_ms, _)| *at_ms > since_ms) else { continue };
+        let Some(name) = name_of(site)? else { continue };
+        let message = format!(
+            "The kept view {view} at {name} may count events twice, such as {id}. They were appended again after the \
+             retention of {name} was over."
+        );
+        let problem = Problem::warning(Code::KeptStateStale, message)
+            .about(&view)
+            .advise("Compare the view there with the same view here.")
+            .command(format!("To go on with its rows, run at {name}"), accept(&view, REPEATED, Tool::Sql))
+            .command("If that is an edge node, run there", accept(&view, REPEATED, Tool::Shell));
+        problems.push(problem);
+    }
+    Ok(problems)
+}
