@@ -12,6 +12,7 @@ use crate::pg::guc::GucGuard;
 use crate::pg::{spi, subtransaction, wal};
 use crate::{catalog, forget, migration, replication, retention, self_check, sql_function, tracking, trust, view};
 use gundb_core::health::{Check, Code, Facts, Finding, Problem, Tool};
+use gundb_site::read_copies;
 use std::collections::BTreeSet;
 
 sql_function! {
@@ -80,7 +81,8 @@ fn run_check(check: Check) -> Result<Finding> {
             if let Facts::Rebuild { zones, .. } = &mut facts {
                 *zones = view::query::outdated_zones()?;
             }
-            Ok(facts.judge(Tool::Sql))
+            // A lock on a view must not hide the other problems.
+            Ok(facts.judge(Tool::Sql).with_problems(check, if_possible(incomplete_read_copies)?))
         }
         Check::Skew => {
             let gone = if_possible(|| spi::as_owner(trust::status::gone_sites))?;
@@ -98,6 +100,23 @@ fn run_check(check: Check) -> Result<Finding> {
         Check::Keys => trust::status::check(),
         Check::Retention => retention::status::check(),
     }
+}
+
+fn incomplete_read_copies() -> Result<Vec<Problem>> {
+    let (mut views, mut problems) = (Vec::new(), Vec::new());
+    for record in catalog::views()?.into_iter().filter(|record| record.reducer.is_none()) {
+        views.extend(record.definition().parse().ok().filter(read_copies::may_be_one).map(|view| (record, view)));
+    }
+    if views.is_empty() {
+        return Ok(problems);
+    }
+    let log = forget::log::Database::for_reading()?;
+    for (record, view) in &views {
+        let has_null = |number: usize| catalog::has_null(record.relation, &view.columns.0[number].name);
+        let name = catalog::table_label(record.relation)?;
+        problems.extend(read_copies::problems(&log, &name, &record.stream, view, has_null)?);
+    }
+    Ok(problems)
 }
 
 fn pending() -> Result<Finding> {

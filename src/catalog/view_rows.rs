@@ -72,6 +72,12 @@ pub fn null_columns<'a>(relation: Oid, names: &[&'a str]) -> Result<Vec<&'a str>
     })
 }
 
+/// Returns true if a row of a view has NULL in a column.
+pub fn has_null(relation: Oid, name: &str) -> Result<bool> {
+    let statement = format!("SELECT FROM {} WHERE {} IS NULL LIMIT 1", table_label(relation)?, quote_identifier(name));
+    spi::as_table_owner(relation, || spi::connect(|spi| Ok(!spi.run_once(&statement, Mode::Read)?.is_empty())))
+}
+
 /// Name of the trigger that maintains a stream's views. It exists only while there are views, and is identified by its
 /// function.
 const MAINTAIN: &str = "zz_gundb_views";

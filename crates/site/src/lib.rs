@@ -14,6 +14,7 @@
 //! | [`retention`] | setting a retention, accepting a gap, acknowledging for other sites |
 //! | [`dropping`] | moving the window of views, and deleting the events before it |
 //! | [`kept`] | views that keep what dropped events gave |
+//! | [`read_copies`] | views of a tracked table that lack the default of an added column |
 //! | [`versions`] | the versions of keys whose events were dropped |
 //! | [`cutting`] | making and following the cuts of a tracked table, at a site that has its rows |
 //! | [`orders`] | carrying out orders to forget, recalls, acknowledging |
@@ -33,6 +34,7 @@ pub mod delivery;
 pub mod dropping;
 pub mod kept;
 pub mod orders;
+pub mod read_copies;
 pub mod retention;
 pub mod revert;
 pub mod revocations;

@@ -70,6 +70,12 @@ impl Groups {
         self.0.iter().find(|table| table.group == group)
     }
 
+    /// Returns the own streams of all tables that have rows in a stream, if that is a scope.
+    pub fn streams_in(&self, stream: &str) -> impl Iterator<Item = &str> {
+        let group = self.of_scope(stream).map(|table| &table.group);
+        self.0.iter().filter(move |table| Some(&table.group) == group).map(|table| table.stream.as_str())
+    }
+
     /// Returns a value as the scope columns print it, such as a UUID in lower case. It stays as it is if their types
     /// print it differently. Fails if none of them can have it.
     pub fn cast<L: RetainedLog>(&self, log: &L, value: &str) -> Result<Result<String, Denial>, L::Error> {

@@ -69,6 +69,11 @@ impl Finding {
         Finding { check, status, message, what_to_do, problems, figures: BTreeMap::new(), evidence_ms: None }
     }
 
+    /// Adds problems to the finding of a check.
+    pub fn with_problems(self, check: Check, more: Vec<Problem>) -> Finding {
+        if more.is_empty() { self } else { Finding::of(check, [self.problems, more].concat(), "") }
+    }
+
     /// Returns true if this is the result of that check.
     pub fn is(&self, check: Check) -> bool {
         self.check == check.name()

@@ -12,6 +12,7 @@ use gundb_core::restamp::{ahead_ms, duration_text};
 use gundb_core::retention::RetainedLog;
 use gundb_core::sync::transfer;
 use gundb_core::{Clock, Dot, Epoch, SiteId, StreamId, self_check};
+use gundb_site::read_copies;
 use gundb_trust::Expected;
 
 use crate::error::{Error, Result};
@@ -89,7 +90,9 @@ pub fn run(edge: &Edge, check: Check, peers: &Peers, now_ms: u64) -> Result<Find
             let (_, lanes, runs, _) = Figures::of(&edge.clock());
             judged(Facts::Clocks { lanes, runs })
         }
-        Check::Rebuild => with_old_streams(edge, judged(views(edge)?))?,
+        Check::Rebuild => {
+            with_old_streams(edge, judged(views(edge)?))?.with_problems(check, incomplete_read_copies(edge)?)
+        }
         Check::SelfCheck => {
             self_check::finding(&edge.checked()?, now_ms, edge.self_check_interval.as_millis() as u64, Tool::Shell)
         }
@@ -230,7 +233,23 @@ fn with_old_streams(edge: &Edge, usual: Finding) -> Result<Finding> {
         let advice = "Once \"gundb status\" shows no unsent events, join anew with an empty store.";
         Problem::warning(Code::OldStreamHeld, message).advise(advice)
     }));
-    Ok(if stale.is_empty() { usual } else { Finding::of(Check::Rebuild, [usual.problems, stale].concat(), "") })
+    Ok(usual.with_problems(Check::Rebuild, stale))
+}
+
+fn incomplete_read_copies(edge: &Edge) -> Result<Vec<Problem>> {
+    let (shown, log, mut problems) = (edge.shown(), edge.log()?, Vec::new());
+    for view in shown.views.0.values().filter(|view| !view.is_reduced() && read_copies::may_be_one(&view.parsed)) {
+        let has_null = |number: usize| {
+            let mut is_found = false;
+            edge.each_view_row(view, &mut |row| {
+                is_found |= row.values.get(number).is_some_and(|value| value.sql_text().is_none());
+                Ok(())
+            })?;
+            Ok(is_found)
+        };
+        problems.extend(read_copies::problems(&log, &view.name, &view.definition.stream, &view.parsed, has_null)?);
+    }
+    Ok(problems)
 }
 
 fn forgotten(edge: &Edge, now_ms: u64) -> Result<Finding> {
