@@ -58,11 +58,16 @@ fn warn_readers(view: &ViewTable, warnings: Vec<String>, otherwise: &str) -> Res
 /// whether it does.
 pub fn warn_of_built(view: &ViewTable, clock: &Clock) -> Result<bool> {
     warn_of_unlisted(view, &TypeSchemas::default())?;
+    let label = catalog::table_label(view.relation)?;
+    if let Some(message) = view.view.misses_changes(&label)
+        && (catalog::upcasts(&view.record.stream)?.is_tracked() || catalog::has_rows(&view.record.stream)?)
+    {
+        warn(message, "Keep @key as the key, and filter the view's rows when you read them.")?;
+    }
     catalog::clear_ignored(view.relation)?;
     report_ignored(view, true)?;
     let Some((count, first)) = catalog::first_left_out(view.number)? else { return Ok(false) };
     let events: u64 = clock.iter().map(|head| head.seq).sum();
-    let label = catalog::table_label(view.relation)?;
     let stream = &view.record.stream;
     warn(
         format!("view {label} lacks {count} of the {events} events of stream \"{stream}\"; the first: {first}"),

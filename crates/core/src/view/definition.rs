@@ -44,6 +44,17 @@ pub struct View {
 }
 
 impl View {
+    /// Returns a warning for a view of a tracked table that is to lose rows as the table does, and whose key or filter
+    /// reads a column. Deletes have no columns, and updates only those that changed.
+    pub fn misses_changes(&self, label: &str) -> Option<String> {
+        let of_key = self.key.0.iter().filter_map(|part| part.path.as_ref()).map(|path| ("key", path));
+        let of_filter = self.filter.iter().flat_map(|filter| &filter.0).map(|condition| ("filter", &condition.path));
+        let (part, path) = of_key.chain(of_filter).find(|(_, path)| path.root == super::Root::Data)?;
+        self.deletes.iter().any(|kind| kind == crate::tracked::DELETED).then(|| {
+            format!("view {label} misses updates and deletes of its table, since its {part} reads the column {path}")
+        })
+    }
+
     /// Compiles a `SELECT` without [`Rules`], as gundb 0.4 has stored them.
     pub fn of_query(text: &str) -> Result<View, QueryError> {
         View::of_compiled(text, Some(&Rules::default()))

@@ -219,6 +219,7 @@ impl View {
                 if is_new {
                     warn_of_undefined_types(context, site.as_ref(), &name)?;
                     warn_of_left_out(context, site.as_ref(), &name)?;
+                    site.path_warnings(&name).iter().for_each(|warning| context.warn(warning));
                 }
                 site.close()?;
                 let line = format!("view {name} {}", if is_new { "made" } else { "already exists" });

@@ -66,9 +66,17 @@ impl Edge {
         Ok(warnings)
     }
 
-    /// Returns a warning for each path of a view that the schemas of its types do not list.
+    /// Returns a warning for each path of a view that the schemas of its types do not list, or that changes of its
+    /// tracked table lack.
     pub fn unlisted_paths(&self, view: &View) -> Result<BTreeSet<String>> {
-        Ok(schemas(&self.shown().definitions, view)?.unlisted_paths(&view.parsed, &view.upcasts, &label(view)))
+        let mut warnings =
+            schemas(&self.shown().definitions, view)?.unlisted_paths(&view.parsed, &view.upcasts, &label(view));
+        if let Some(warning) = view.parsed.misses_changes(&label(view))
+            && gundb_core::retention::is_tracked(&self.log()?, &view.definition.stream)?
+        {
+            warnings.insert(warning);
+        }
+        Ok(warnings)
     }
 
     /// Returns the reasons why views ignore events that still count.

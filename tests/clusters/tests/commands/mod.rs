@@ -12,6 +12,7 @@ mod gaining;
 mod kept;
 mod moves;
 mod postgres;
+mod read_copies;
 mod retention;
 mod rights;
 mod scope_cuts;
