@@ -11,7 +11,7 @@ use crate::log::{closed, heads, read};
 use crate::pg::call::{Call, ret};
 use crate::pg::rewrite;
 use crate::pg::scan::Visibility;
-use crate::pg::{boundary, limit, spi};
+use crate::pg::{boundary, executor, limit, spi};
 use crate::state::shared;
 use crate::{catalog, sql_function};
 use gundb_core::{Clock, Dot, quantity};
@@ -140,10 +140,11 @@ sql_function! {
     }
 }
 
-/// Warns if a `LIMIT` above the call drops some of the events that a consumer has moved past.
+/// Warns if a `LIMIT` or an `INTO` above the call drops some of the events that a consumer has moved past.
 fn warn_of_limit(call: Call, name: &str, found: u64) -> Result<()> {
     let Some(limit) = limit::above(call).filter(|limit| found > *limit) else { return Ok(()) };
-    let message = format!("consumer \"{name}\" has moved past {found} events, but LIMIT keeps only {limit}");
+    let clause = if executor::rows_taken() == Some(limit) { "INTO" } else { "LIMIT" };
+    let message = format!("consumer \"{name}\" has moved past {found} events, but {clause} keeps only {limit}");
     let warning = Error::new(state::WARNING, message)
         .detail("Once the transaction commits, the consumer will not return the others.")
         .hint("Use gundb.consume_next(name, max), which returns at most max events, without LIMIT.");

@@ -17,6 +17,8 @@ struct Running {
     outer: *const Running,
     /// True if only its AFTER triggers are left to run.
     has_changed_all: bool,
+    /// The number of rows after which this run stops; 0 for all.
+    count: u64,
 }
 
 thread_local! {
@@ -87,6 +89,18 @@ pub fn innermost_plan() -> *mut pg_sys::PlanState {
     unsafe { INNERMOST.get().as_ref().map_or(core::ptr::null_mut(), |running| (*running.query).planstate) }
 }
 
+/// Returns the number of rows that a function takes from the innermost plan before it ends that plan, as `SELECT INTO`
+/// does. A cursor is asked for some rows too, but can go on.
+pub fn rows_taken() -> Option<u64> {
+    // SAFETY: the entry lives in the frame of a hook that is still running, and so do its plan and the active portal.
+    unsafe {
+        let Running { query, count, .. } = *INNERMOST.get().as_ref()?;
+        let portal = pg_sys::ActivePortal;
+        let is_cursor = !portal.is_null() && (*portal).queryDesc.cast_const() == query;
+        (count > 0 && !is_cursor && (*(*query).dest).mydest == pg_sys::CommandDest::DestSPI).then_some(count)
+    }
+}
+
 /// Returns true if a running plan may yet change rows of a table.
 pub fn is_changing(table: Oid) -> bool {
     // SAFETY: the entries live in the frames of hooks that are still running, and so do their plans.
@@ -107,7 +121,7 @@ pub fn own_statement<T: Copy>(run: impl FnOnce() -> T) -> Result<T> {
 }
 
 macro_rules! within {
-    ($query:ident, is_finishing: $is_finishing:literal, $call:expr) => {{
+    ($query:ident, $count:expr, is_finishing: $is_finishing:literal, $call:expr) => {{
         let outer = mark();
         if !$is_finishing && OWN_CALLER.get() == Some(outer.0) {
             // SAFETY: the executor's own statement; this frame has nothing to drop.
@@ -116,7 +130,7 @@ macro_rules! within {
         // SAFETY: the executor's own plan.
         let plan = unsafe { &*(*$query).plannedstmt };
         let has_changed_all = $is_finishing && !plan.hasModifyingCTE;
-        let running = Running { query: $query, outer: outer.0, has_changed_all };
+        let running = Running { query: $query, outer: outer.0, has_changed_all, count: $count };
         reset(Mark(&running, outer.1 || plan.commandType != pg_sys::CmdType::CMD_SELECT || plan.hasModifyingCTE));
         $call;
         reset(outer);
@@ -130,7 +144,7 @@ unsafe extern "C-unwind" fn executor_run(
     count: u64,
     execute_once: bool,
 ) {
-    within!(query, is_finishing: false, unsafe {
+    within!(query, count, is_finishing: false, unsafe {
         match PREVIOUS_RUN {
             Some(previous) => previous(query, direction, count, execute_once),
             None => standard_ExecutorRun(query, direction, count, execute_once),
@@ -144,7 +158,7 @@ unsafe extern "C-unwind" fn executor_run(
     direction: pg_sys::ScanDirection::Type,
     count: u64,
 ) {
-    within!(query, is_finishing: false, unsafe {
+    within!(query, count, is_finishing: false, unsafe {
         match PREVIOUS_RUN {
             Some(previous) => previous(query, direction, count),
             None => standard_ExecutorRun(query, direction, count),
@@ -153,7 +167,7 @@ unsafe extern "C-unwind" fn executor_run(
 }
 
 unsafe extern "C-unwind" fn executor_finish(query: *mut pg_sys::QueryDesc) {
-    within!(query, is_finishing: true, unsafe {
+    within!(query, 0, is_finishing: true, unsafe {
         match PREVIOUS_FINISH {
             Some(previous) => previous(query),
             None => standard_ExecutorFinish(query),

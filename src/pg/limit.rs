@@ -23,12 +23,13 @@ struct Search {
 }
 
 /// Returns the least LIMIT above a call of a set-returning function, unless an aggregate or a write is in between.
+/// `SELECT INTO` counts as a LIMIT.
 pub fn above(call: Call) -> Option<u64> {
     let plan = executor::innermost_plan();
     // SAFETY: the function is set-returning, so the result has a ReturnSetInfo; the plan is running.
     unsafe {
         let caller = (*(*call.fcinfo()).resultinfo.cast::<pg_sys::ReturnSetInfo>()).econtext;
-        let mut search = Search { caller, limit: None };
+        let mut search = Search { caller, limit: executor::rows_taken() };
         if !plan.is_null() && visit(plan, (&raw mut search).cast()) { search.limit } else { None }
     }
 }

@@ -84,7 +84,15 @@ WITH events AS (SELECT * FROM gundb.consume('few')) SELECT type FROM events ORDE
 ROLLBACK TO start;
 INSERT INTO done SELECT (SELECT type FROM gundb.consume('few') LIMIT 1);
 ROLLBACK TO start;
+DO $$ DECLARE event record; BEGIN SELECT * INTO event FROM gundb.consume('few'); END $$;
+ROLLBACK TO start;
 -- These lose nothing.
+DO $$ DECLARE event record; BEGIN SELECT * INTO event FROM gundb.consume_next('few'); END $$;
+ROLLBACK TO start;
+DO $$ DECLARE events bigint; BEGIN SELECT count(*) INTO events FROM gundb.consume('few'); END $$;
+ROLLBACK TO start;
+DO $$ DECLARE event record; events CURSOR FOR SELECT * FROM gundb.consume('few'); BEGIN FOR event IN events LOOP END LOOP; END $$;
+ROLLBACK TO start;
 SELECT type FROM gundb.consume('few') LIMIT 3;
 ROLLBACK TO start;
 SELECT count(*) FROM gundb.consume('few') LIMIT 1;
