@@ -14,7 +14,7 @@ use crate::pg::scan::Visibility;
 use crate::pg::{boundary, executor, limit, spi};
 use crate::state::shared;
 use crate::{catalog, sql_function};
-use gundb_core::{Clock, Dot, quantity};
+use gundb_core::{Clock, Dot, StreamId, quantity};
 use pgrx::PgLogLevel;
 use pgrx::pg_sys::{self, Datum};
 use std::time::{Duration, Instant};
@@ -40,6 +40,17 @@ fn position(start: Option<&str>, after: Option<Clock>, stream: Option<&str>) -> 
     }
 }
 
+/// Warns if a consumer is to begin before events that this site does not hold.
+fn warn_of_dropped(name: &str, stream: Option<&str>, position: &Clock) -> Result<()> {
+    let holes = catalog::holes(stream.map(StreamId::of_name))?;
+    let missed = holes.iter().filter(|hole| hole.is_taken() && !position.covers(&hole.last()));
+    let Some(before) = missed.map(|hole| hole.hlc).max() else { return Ok(()) };
+    let warning = Error::new(state::WARNING, format!("consumer \"{name}\" gets only the events that this site keeps"))
+        .detail(format!("Events from before {} were dropped.", before.time_text()))
+        .hint("To read all events, create the consumer at a site that keeps them. See gundb.retention.");
+    boundary::report(PgLogLevel::WARNING, warning)
+}
+
 sql_function! {
     /// `create_consumer(name, stream, types, start, after)`
     fn gundb_create_consumer(call) {
@@ -53,6 +64,7 @@ sql_function! {
         let position = position(call.text(3), call.clock(4)?, stream)?;
         let types = call.text_array(2)?;
         catalog::create_consumer(name, stream, types.as_deref(), &position)?;
+        warn_of_dropped(name, stream, &position)?;
         if let Some((stream, types)) = stream.zip(types) {
             closed::tell_undefined(stream, types.iter().map(String::as_str))?;
         }
@@ -67,6 +79,7 @@ sql_function! {
         let consumer = catalog::lock_consumer(name)?;
         let position = position(call.text(1), call.clock(2)?, consumer.stream.as_deref())?;
         catalog::move_consumer(name, &position)?;
+        warn_of_dropped(name, consumer.stream.as_deref(), &position)?;
         if consumer.skips_reverted {
             catalog::delete_all_skipped(name)?;
         }

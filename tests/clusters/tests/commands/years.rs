@@ -39,6 +39,10 @@ async fn checks_before_wiping_a_keeper_tell_of_the_events_that_only_it_holds() {
     assert_eq!(world.warnings("hub", flush), "");
     shop.run("SELECT gundb.set_retention('sales', '1 s', 'hub')").await;
     until(&shop, "SELECT count(*) = 1 FROM sales").await;
+    assert_eq!(world.warnings("shop", "SELECT gundb.create_consumer('late', 'sales', start => 'end')"), "");
+    has(world.warnings("shop", "SELECT gundb.seek_consumer('late', 'beginning')"), "only the events that this site");
+    has(world.warnings("shop", "SELECT gundb.create_consumer('all')"), "only the events that this site");
+    shop.run("SELECT gundb.drop_consumer('late'), gundb.drop_consumer('all')").await;
     has(world.warnings("hub", flush), "may have dropped old ones of: sales");
     let compared = "SELECT result, common, only_here, only_there FROM gundb.compare('shop') WHERE name = 'sales'";
     assert_eq!(world.hub.rows(compared).await, [["dropped", "1", "9", "0"]]);
