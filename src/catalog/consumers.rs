@@ -114,6 +114,22 @@ pub fn move_consumer(name: &str, position: &Clock) -> Result<()> {
     })
 }
 
+/// Returns the furthest position from which a consumer was moved back.
+pub fn furthest_position(name: &str) -> Result<Clock> {
+    let note = if super::keeps_keys()? { super::trust_note(&furthest_note(name))? } else { None };
+    Ok(note.and_then(|note| serde_json::from_str::<String>(&note).ok()?.parse().ok()).unwrap_or_default())
+}
+
+/// Notes a position that a locked consumer is moved back from. It may still have copies of those events.
+pub fn note_furthest_position(name: &str, position: &Clock) -> Result<()> {
+    let note = serde_json::Value::from(furthest_position(name)?.join(position).to_string()).to_string();
+    if super::keeps_keys()? { super::set_trust_note(&furthest_note(name), Some(&note)) } else { Ok(()) }
+}
+
+fn furthest_note(name: &str) -> String {
+    format!("consumer/{name}")
+}
+
 /// Drops a locked consumer.
 pub fn drop_consumer(name: &str) -> Result<()> {
     as_owner(|| {
@@ -122,6 +138,9 @@ pub fn drop_consumer(name: &str) -> Result<()> {
         })
     })?;
     super::parked::delete_parked_and_watch(name)?;
+    if super::keeps_keys()? {
+        super::set_trust_note(&furthest_note(name), None)?;
+    }
     set_skips_reverted(name, false)
 }
 

@@ -261,11 +261,16 @@ pub fn knows_other_sites() -> Result<bool> {
     Ok(!read("SELECT FROM gundb.peering UNION ALL SELECT FROM gundb.definer LIMIT 1", &[], |_| Some(()))?.is_empty())
 }
 
-/// Returns the name and position of each consumer.
+/// Returns each consumer with the furthest position that it has had.
 pub fn consumer_positions() -> Result<Vec<(String, Clock)>> {
     let statement = "SELECT name, position FROM gundb.consumer_state ORDER BY name";
     let rows = read(statement, &[], |row| Some((row.text(1)?, row.clock(2))))?;
-    rows.into_iter().map(|(name, position)| Ok((name, position?.unwrap_or_default()))).collect()
+    rows.into_iter()
+        .map(|(name, position)| {
+            let furthest = position?.unwrap_or_default().join(&super::furthest_position(&name)?);
+            Ok((name, furthest))
+        })
+        .collect()
 }
 
 /// Returns the sites of the direct peers, with their software.

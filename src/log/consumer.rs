@@ -78,6 +78,9 @@ sql_function! {
         let name = call.required(call.text(0), "name")?;
         let consumer = catalog::lock_consumer(name)?;
         let position = position(call.text(1), call.clock(2)?, consumer.stream.as_deref())?;
+        if !consumer.position.difference(&position).is_empty() {
+            catalog::note_furthest_position(name, &consumer.position)?;
+        }
         catalog::move_consumer(name, &position)?;
         warn_of_dropped(name, consumer.stream.as_deref(), &position)?;
         if consumer.skips_reverted {
