@@ -6,6 +6,7 @@ use crate::error::{Error, Result, state};
 use crate::pg::datum;
 use crate::pg::spi::{self, Mode, Spi, arg, as_owner};
 use gundb_core::Clock;
+use gundb_core::fold::REVERTED;
 use pgrx::pg_sys;
 use std::collections::BTreeSet;
 use uuid::Uuid;
@@ -94,6 +95,28 @@ fn read_consumer(name: &str, locking: &str) -> Result<Consumer> {
                 position: row.clock(3)?.unwrap_or_default(),
                 skips_reverted: skips_reverted(spi, name)?,
             })
+        })
+    })
+}
+
+/// Returns the consumers of a stream whose types leave out reverts, with their names.
+pub fn consumers_without_reverts(stream: &str) -> Result<Vec<(String, Consumer)>> {
+    let statement = "SELECT name, position, pg_catalog.to_json(types)::text FROM gundb.consumer_state
+                      WHERE coalesce(stream = $1, true) AND $2 <> ALL (types) ORDER BY name";
+    as_owner(|| {
+        spi::connect(|spi| {
+            let mut found = Vec::new();
+            for row in spi.run(statement, &[arg::text(stream), arg::text(REVERTED)], Mode::Read, 0)?.iter() {
+                let name = row.text(1).unwrap_or_default();
+                let consumer = Consumer {
+                    stream: Some(stream.to_owned()),
+                    types: row.text(3).and_then(|types| serde_json::from_str(&types).ok()),
+                    position: row.clock(2)?.unwrap_or_default(),
+                    skips_reverted: skips_reverted(spi, &name)?,
+                };
+                found.push((name, consumer));
+            }
+            Ok(found)
         })
     })
 }

@@ -7,10 +7,10 @@
 use crate::error::{Error, Failure, Result, internal, state};
 use crate::log::{causality, run};
 use crate::pg::call::ret;
-use crate::pg::datum;
 use crate::pg::relation::with_table;
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, Mode, arg};
+use crate::pg::{boundary, datum};
 use crate::state::stream::{self, Stream};
 use crate::state::transaction;
 use crate::tracking::undo;
@@ -127,7 +127,43 @@ fn revert(name: &str, table: Oid, mut ids: Vec<Uuid>) -> Result<Vec<Appended>> {
     }
     appended.sort_by_key(|one| !own_ids.contains(&one.id));
     let keys = all.iter().map(|(new, stream)| (&**stream, new.iter().filter_map(|new| new.key.clone()).collect()));
-    undo::apply(keys.collect(), &halves.leaving).map(|()| appended)
+    undo::apply(keys.collect(), &halves.leaving)?;
+    all.iter().try_for_each(|(new, stream)| warn_of_consumers(stream, new)).map(|()| appended)
+}
+
+/// Warns of each consumer that gets one of the reverted events, and whose types keep the revert from it.
+fn warn_of_consumers(stream: &Stream, new: &[New]) -> Result<()> {
+    let consumers = catalog::consumers_without_reverts(&stream.name)?;
+    if consumers.is_empty() {
+        return Ok(());
+    }
+    let statement = format!(
+        "SELECT site, lane, seq, type FROM ONLY {}
+          WHERE id OPERATOR(pg_catalog.=) ANY ($1::pg_catalog.text[]::pg_catalog.uuid[])",
+        stream.label
+    );
+    let ids = Vec::from_iter(new.iter().map(|new| new.reverts.to_string()));
+    let reverted = spi::connect_as_caller(|spi| {
+        let event = |row: spi::Row| {
+            let site = SiteId(Uuid::from_bytes(row.uuid(1)?));
+            Dot::new(site, stream.id, row.lane(2)?, row.int8(3)? as u64).zip(row.text(4))
+        };
+        let rows = spi.run(&statement, &[catalog::text_array_arg(Some(&ids))], Mode::Read, 0)?;
+        Ok(Vec::from_iter(rows.iter().filter_map(event)))
+    })?;
+    for (name, consumer) in consumers {
+        let gets = |(dot, kind): &(Dot, String)| {
+            consumer.types.iter().flatten().any(|other| other == kind)
+                && (!consumer.skips_reverted || consumer.position.covers(dot))
+        };
+        if reverted.iter().any(gets) {
+            boundary::warning_with_hint(
+                format!("consumer \"{name}\" gets the reverted event, but not the revert"),
+                "Undo its effect yourself. A consumer gets reverts if its types include gundb.Reverted.",
+            )?;
+        }
+    }
+    Ok(())
 }
 
 /// Returns the reverts for some events of a stream. Raises an error if one cannot be reverted.
