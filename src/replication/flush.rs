@@ -103,11 +103,32 @@ fn wait_at_peer(name: &str, clock: &Clock, timeout_ms: i64) -> Result<bool> {
         }
         answer => Ok(answer.is_some_and(|(_, is_enough)| is_enough)),
     })?;
-    if is_flushed && catalog::retains()? {
+    if is_flushed {
         let flushed = catalog::flushed_since(name, inquiry.since)?.map(|answer| answer.clock);
-        warn_of_dropped(name, clock, &flushed.map(|flushed| clock.difference(&flushed)).unwrap_or_default())?;
+        let lacking = flushed.map(|flushed| clock.difference(&flushed)).unwrap_or_default();
+        warn_of_unsent(name, &lacking)?;
+        if catalog::retains()? {
+            warn_of_dropped(name, clock, &lacking)?;
+        }
     }
     Ok(is_flushed)
+}
+
+/// Warns if this site has written some of the events that a filter keeps from a peer, and no other peer has them.
+fn warn_of_unsent(peer: &str, lacking: &Clock) -> Result<()> {
+    let own = catalog::site_if_any()?.map(|site| lacking.of_site(site)).unwrap_or_default();
+    if own.is_empty() {
+        return Ok(());
+    }
+    let unsent = catalog::held_by_peers()?.iter().fold(own, |unsent, other| unsent.difference(&other.holds));
+    let streams = with_latest_snapshot(catalog::streams)?;
+    let streams = streams.iter().filter(|table| unsent.origins().any(|(_, stream)| stream == table.stream));
+    let names = Vec::from_iter(streams.map(|table| table.name.as_str())).join(", ");
+    if names.is_empty() {
+        return Ok(());
+    }
+    let message = format!("a filter keeps events from peer \"{peer}\" that no other peer has confirmed, of: {names}");
+    boundary::warning_with_hint(message, "Before you wipe this site, see what only it holds with gundb.compare.")
 }
 
 /// Warns if the retention of a peer lets it drop events of a clock that this site holds, or if events of its own are

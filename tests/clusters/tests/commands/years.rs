@@ -392,3 +392,15 @@ async fn device_with_a_retention_may_call_only_once_a_day() {
     set_hours(5 * 23 + 4 * 24);
     has(world.device(&till, &["health"]), "held up: keeper hub");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn wait_for_flush_tells_of_own_events_that_a_filter_keeps_here() {
+    let world = World::new().await;
+    let _shop = site(&world.server, "shop").await;
+    let address = url(world.server.home(), "postgres", "shop");
+    world.hub.run(&format!("{SELL}; SELECT gundb.add_peer('shop', '{address}', push => '{{sales}}')")).await;
+    let flush = "SELECT gundb.wait_for_flush(gundb.site_clock(), 'shop', '1 min')";
+    assert_eq!(world.warnings("hub", flush), "");
+    world.hub.run("SELECT gundb.append('prices', 'Set')").await;
+    has(world.warnings("hub", flush), "no other peer has confirmed, of: prices");
+}
