@@ -10,7 +10,7 @@ use gundb_core::{SiteId, quantity};
 use crate::lost::Lost;
 use crate::own::Secrets;
 use crate::register::{Known, Register};
-use crate::{Expected, Keyring, Recipient, arrears, recipient, revocation, signatures};
+use crate::{Expected, Keyring, Recipient, arrears, late, recipient, revocation, signatures};
 
 /// Maximum names in a sentence.
 const NAMES_MAX: usize = 10;
@@ -137,6 +137,10 @@ pub fn finding<K: Keyring>(
     }
     let revocations = revocation::listed(keyring, &register, retired)?;
     found.extend(revocations.iter().filter_map(|revocation| of_revocation(revocation, register.own, tool)));
+    let revoked_here = register.revocations.iter().filter(|one| one.dot.site == register.own);
+    for site in BTreeSet::from_iter(revoked_here.map(|one| one.data.site)) {
+        found.extend(late_events(keyring, &register, site, tool)?);
+    }
     found.extend(parcels_in_clear(keyring, couriers)?);
     keyless.sort();
     found.extend(note("Peers of earlier releases, without keys", &keyless));
@@ -193,6 +197,33 @@ fn of_revocation(revocation: &revocation::Listed, own: SiteId, tool: Tool) -> Op
                 .advise("Connect or update these sites. Retire those that are gone.")
         }
     })
+}
+
+/// Returns a problem if a site that this one has revoked has late events that no person has judged.
+fn late_events<K: Keyring>(
+    keyring: &K,
+    register: &Register,
+    site: SiteId,
+    tool: Tool,
+) -> Result<Option<Problem>, K::Error> {
+    let events @ 1.. = late::unjudged(keyring, register, site)? else { return Ok(None) };
+    let name = register.name_of(keyring, site)?;
+    let message = format!(
+        "This site has got {} of {name} after revoking it. Honest ones are reverted too, and forged ones may stay.",
+        quantity(events, "event")
+    );
+    let quoted = tool.quote(&name);
+    let list = tool.either(format!("SELECT * FROM gundb.revoked_events({quoted});"), format!("gundb revoked {quoted}"));
+    let restore = tool.either(
+        format!("SELECT gundb.restore_revoked({quoted}, before => 'TIME');"),
+        format!("gundb revoked {quoted} --restore --before TIME"),
+    );
+    let problem = Problem::warning(Code::RevokedEvents, message)
+        .about(name)
+        .figure("events", events)
+        .command("List them by", list)
+        .command("Bring back those from before the theft, even if there are none, by", restore);
+    Ok(Some(problem))
 }
 
 fn parcels_in_clear<K: Keyring>(

@@ -202,7 +202,21 @@ pub fn list<K: Keyring>(keyring: &K, name: &str) -> Result<Vec<Late>, K::Error> 
     Ok(found)
 }
 
+/// Name of the note that has the events of a revoked site that were here when a person last judged them.
+fn judged_note(site: SiteId) -> String {
+    format!("judged/{site}")
+}
+
+/// Returns the number of a site's late events that have arrived since the last call of [`restore`].
+pub(crate) fn unjudged<K: Keyring>(keyring: &K, register: &Register, site: SiteId) -> Result<u64, K::Error> {
+    let judged = read_note::<_, Progress>(keyring, &judged_note(site))?.unwrap_or_default().reviewed;
+    let known = register.in_force(site).fold(judged, |known, one| known.join(&one.data.holds));
+    let heads = heads(&keyring.clock()?, site).into_values().flatten();
+    Ok(heads.map(|head| head.seq.saturating_sub(known.get(site, head.stream, head.lane))).sum())
+}
+
 /// Brings late events back: all, those with a time before `before_ms`, or those with these ids. Returns their number.
+/// The others count as judged too.
 pub fn restore<K: Keyring>(keyring: &K, name: &str, before_ms: Option<u64>, ids: Option<&[Uuid]>) -> Decided<u64, K> {
     let mut late = list(keyring, name)?;
     if let Some(ids) = ids {
@@ -219,5 +233,8 @@ pub fn restore<K: Keyring>(keyring: &K, name: &str, before_ms: Option<u64>, ids:
     for late in &late {
         reverts.entry(late.event.dot.stream).or_default().push(revert(&late.event, late.last, None));
     }
-    Ok((late.len() as u64, reverts.into_iter().map(|(stream, reverts)| Change::Revert(stream, reverts)).collect()))
+    let site = Register::read(keyring)?.find(keyring, name)?;
+    let judged = Progress { named: None, reviewed: keyring.clock()?.of_site(site) };
+    let reverts = reverts.into_iter().map(|(stream, reverts)| Change::Revert(stream, reverts));
+    Ok((late.len() as u64, reverts.chain([Change::Note(judged_note(site), Some(json(&judged)))]).collect()))
 }

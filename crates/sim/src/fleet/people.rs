@@ -177,6 +177,12 @@ impl Fleet {
                     self.approve_deletion(at, stream).map(|_| "deletion approved")?
                 }
                 HealthCode::OrderStuck | HealthCode::OrderIncomplete => approve_orders(site).map(|()| "approved")?,
+                HealthCode::RevokedEvents => {
+                    for revoked in revocation::list(site, &Default::default())?.iter().filter(|one| one.counts) {
+                        site.decide(|keys| gundb_trust::late::restore(keys, &revoked.site.to_string(), Some(0), None))?;
+                    }
+                    "late events judged"
+                }
                 HealthCode::DroppingHeldUp if has_no_effect(site, stream)? => {
                     self.retain(at, stream, None, None).map(|_| "retention without effect ended")?
                 }

@@ -50,10 +50,13 @@ fn late_events_are_reverted_and_can_be_brought_back() {
     let counting = |site: &Site| [known, built_on, honest, stolen[0], stolen[2]].map(|id| site.counts(id));
     assert_eq!([counting(&hub), counting(&clinic)], [[true, true, false, false, false]; 2]);
     assert_eq!(late::list(&hub, "tablet").unwrap().len(), 4);
+    says(hub.health(&[]), "WARNING This site has got 4 events of tablet after revoking it.");
+    says(clinic.health(&[]), "OK");
 
     assert_eq!(hub.decide(|site| late::restore(site, "tablet", None, Some(&[honest]))), Ok(1));
     hub.run_due();
     assert_eq!(counting(&hub), [true, true, true, false, false]);
+    says(hub.health(&[]), "OK");
     assert_eq!(hub.decide(|site| late::restore(site, "tablet", Some(0), None)), Ok(0));
     says(clinic.decide(|site| revocation::withdraw(site, "tablet")).unwrap_err().told(), "Take it back at \"hub\"");
     hub.withdraw("tablet");
