@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::forget::DAY_MS;
 use gundb_core::report::{Link, Unreceived};
-use gundb_core::sync::filter::{Filter, Flow};
+use gundb_core::sync::filter::{Filter, Flow, system_stream};
 use gundb_core::{Clock, Dot, SiteId, StreamId, as_text};
 use serde::{Deserialize, Serialize};
 
@@ -59,6 +59,9 @@ struct Arrears {
     since_ms: u64,
     /// The way by which events are being collected.
     collected_by: Option<String>,
+    /// The shown late events of revoked sites, which the peer may not bring.
+    #[serde(default, with = "as_text", skip_serializing_if = "Clock::is_empty")]
+    excluded: Clock,
 }
 
 impl Arrears {
@@ -144,7 +147,7 @@ pub(crate) fn with_hello<K: Keyring>(
     let stored = read(keyring, visitor.site)?;
     let noted = stored.as_ref().map(|stored| stored.shown.clone()).unwrap_or_default();
     let shown = visitor.shown.as_ref().unwrap_or(&noted);
-    if shown.events.is_empty() && noted.events.is_empty() {
+    if shown.events.is_empty() && noted.events.is_empty() && stored.as_ref().is_none_or(|one| one.excluded.is_empty()) {
         return Ok((Clock::new(), None));
     }
     let way = visitor.way.label();
@@ -154,6 +157,11 @@ pub(crate) fn with_hello<K: Keyring>(
     let carried = carried.restrict(|site, stream| site != register.own && !dropped.contains(&stream));
     let mut due = if accepts_any { carried.clone() } else { carried.of_site(visitor.site) };
     let mut collected = Clock::new();
+    let late = carried.difference(&due).difference(&held);
+    let late = late.iter().filter(|head| head.stream != system_stream() && !register.stands(head));
+    // A visitor that shows no clock says nothing new about them.
+    let earlier_late = stored.as_ref().filter(|_| visitor.shown.is_none()).map(|one| one.excluded.clone());
+    let excluded = earlier_late.unwrap_or_else(|| late.collect());
     // Their time begins anew with each bundle, which must not end the collecting.
     let is_overdue =
         stored.as_ref().is_some_and(|one| one.collected_by.is_some() || one.since_ms + DAY_MS <= keyring.now_ms());
@@ -179,11 +187,12 @@ pub(crate) fn with_hello<K: Keyring>(
     let streams = shown.streams.iter().filter(|name| with_events.contains(&StreamId::of_name(name))).cloned().collect();
     let collected_by = (!collected.is_empty()).then_some(way);
     let shown = Shown { events, streams, partial: shown.partial.clone() };
-    let new = Arrears { site: visitor.site, shown, count, since_ms, collected_by };
+    let new = Arrears { site: visitor.site, shown, count, since_ms, collected_by, excluded };
     let new = new.recounted(&held, keyring.now_ms());
     // A note whose events have all arrived says nothing, so a site at rest need not write.
     let was_settled = noted.events <= held && stored.as_ref().is_none_or(|stored| stored.collected_by.is_none());
-    let is_news = Some(&new) != stored.as_ref() && !(new.count == 0 && was_settled);
+    let excludes_same = stored.as_ref().map_or(new.excluded.is_empty(), |stored| stored.excluded == new.excluded);
+    let is_news = Some(&new) != stored.as_ref() && !(new.count == 0 && was_settled && excludes_same);
     Ok((collected, is_news.then(|| new.change())))
 }
 
@@ -214,6 +223,18 @@ pub fn about_to_bring<K: Keyring>(keyring: &K, events: &[Dot]) -> Result<Vec<Sit
         keyring.now_ms() < one.since_ms + PATIENCE_MS && events.iter().any(is_held)
     };
     Ok(all(keyring)?.into_iter().map(|(_, now)| now).filter(may_bring).map(|one| one.site).collect())
+}
+
+/// Returns the peers that have shown late events of a revoked site which this site lacks, and so cannot revert.
+pub(crate) fn holders_of_late<K: Keyring>(
+    keyring: &K,
+    register: &Register,
+    revoked: SiteId,
+) -> Result<Vec<SiteId>, K::Error> {
+    let stored = keyring.notes(ARREARS)?.iter().map(|note| parse(note)).collect::<Result<Vec<Arrears>, _>>()?;
+    let held = arrived(keyring)?;
+    let is_late = |head: Dot| head.site == revoked && !held.covers(&head) && !register.stands(&head);
+    Ok(stored.iter().filter(|one| one.excluded.iter().any(is_late)).map(|one| one.site).collect())
 }
 
 /// Returns the warning for revoking a site of which others have shown events that have not arrived.

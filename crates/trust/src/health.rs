@@ -140,6 +140,13 @@ pub fn finding<K: Keyring>(
     let revoked_here = register.revocations.iter().filter(|one| one.dot.site == register.own);
     for site in BTreeSet::from_iter(revoked_here.map(|one| one.data.site)) {
         found.extend(late_events(keyring, &register, site, tool)?);
+        for holder in arrears::holders_of_late(keyring, &register, site)?.into_iter().filter(|one| is_present(*one)) {
+            let (holder, name) = (name(holder)?, name(site)?);
+            let message =
+                format!("{holder} holds events of the revoked {name} that this site lacks, and cannot revert.");
+            let problem = Problem::warning(Code::RevokedEvents, message).about(name);
+            found.push(problem.advise(format!("Export a bundle at {holder}, and import it here.")));
+        }
     }
     found.extend(parcels_in_clear(keyring, couriers)?);
     keyless.sort();

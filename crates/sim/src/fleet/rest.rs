@@ -127,9 +127,13 @@ impl Fleet {
         let site = &self.nodes[at].site;
         // The warning of an invented event stays for weeks, since no true one takes its place.
         let is_of_lie = |problem: &Problem| problem.code == Code::EventsUnsigned && self.ledger.lied_to.contains(&at);
+        // No operator here carries a bundle with the late events that only a peer holds.
+        let needs_bundle = |problem: &Problem| problem.code == Code::RevokedEvents && problem.figures.is_empty();
         let warnings = site.findings()?.into_iter().filter(|finding| finding.status >= Status::Warning);
         let mut problems = warnings.flat_map(|finding| finding.problems);
-        let alarm = problems.find(|one| one.status >= Status::Warning && !is_of_lie(one)).map(|one| one.message);
+        let alarm = problems
+            .find(|one| one.status >= Status::Warning && !is_of_lie(one) && !needs_bundle(one))
+            .map(|one| one.message);
         ensure(alarm.is_none(), "health is OK at rest", site, alarm)?;
         let (held, all) = (site.holds(), self.surviving());
         ensure(all <= held, "all events arrive", site, all.difference(&held))?;

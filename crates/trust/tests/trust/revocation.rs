@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use gundb_core::fold::{REVERTED, revert_id};
 use gundb_core::forget::NewEvent;
-use gundb_trust::{AuthMethod, Keyring, late, revocation};
+use gundb_trust::arrears::Shown;
+use gundb_trust::{AuthMethod, Keyring, PeerIdentity, late, revocation};
 use uuid::Uuid;
 
 use crate::site::{Site, grant, says, stream, terms};
@@ -63,6 +64,21 @@ fn late_events_are_reverted_and_can_be_brought_back() {
     meet(&mut hub, &mut clinic);
     assert_eq!([counting(&hub), counting(&clinic)], [[true; 5]; 2]);
     assert!(hub.take(&mut tablet, false) && clinic.take(&mut tablet, false));
+}
+
+#[test]
+fn late_events_that_a_peer_may_not_bring_are_told() {
+    let mut hub = Site::new("hub");
+    let (mut tablet, mut till) = (hub.enrol("tablet"), hub.enrol("till"));
+    hub.revoke("tablet");
+    tablet.write();
+    assert!(till.take(&mut tablet, false));
+    let events = till.clock().unwrap().of_site(tablet.id);
+    let shown = Some(Shown { events, streams: ["moves".to_owned()].into(), ..Shown::default() });
+    hub.admit(&PeerIdentity { shown, ..till.visitor(AuthMethod::Key) }).unwrap();
+    says(hub.health(&[]), "till holds events of the revoked tablet that this site lacks");
+    assert!(hub.take(&mut till, true));
+    assert!(!hub.health(&[]).contains("this site lacks"));
 }
 
 #[test]
