@@ -166,5 +166,9 @@ fn evidence(all: &[Checked]) -> Vec<String> {
         0 => "None has been compared with another site.".to_owned(),
         compared => format!("Compared with {}, and equal: {compared}.", quantity(sites.len() as u64, "other site")),
     });
+    let large = all.iter().filter(|one| one.record.check.as_ref().is_some_and(super::Check::is_too_large));
+    let large = Vec::from_iter(large.map(|one| one.name.as_str())).join(", ");
+    sentences
+        .extend((!large.is_empty()).then(|| format!("Other sites get no digests of {large}, which are too large.")));
     sentences
 }

@@ -91,6 +91,11 @@ pub struct Check {
 }
 
 impl Check {
+    /// Returns true if no report has room for the check.
+    pub(super) fn is_too_large(&self) -> bool {
+        serde_json::to_vec(self).is_ok_and(|bytes| bytes.len() > CHECK_BYTES_MAX)
+    }
+
     fn decoded_clock(&self) -> Option<Clock> {
         let byte = |digits: &[u8]| u8::from_str_radix(std::str::from_utf8(digits).ok()?, 16).ok();
         let bytes = self.clock.as_bytes().chunks(2).map(byte).collect::<Option<Vec<_>>>()?;

@@ -135,3 +135,10 @@ fn health_says_when_rows_were_last_compared() {
     let message = "Table t differed from its events in 2 rows at 1970-04-11T00:00:00Z: \"secret\" and more.";
     assert_eq!(judged(Record { differing: 2, ..walked(0) }), (Status::Critical, message.to_owned()));
 }
+
+#[test]
+fn health_names_a_table_whose_digests_fit_into_no_report() {
+    let check = Some(Check { clock: "0".repeat(70_000), ..Check::default() });
+    let (_, message) = judged(Record { walked_ms: Some(NOW), check, ..Record::default() });
+    assert!(message.ends_with("Other sites get no digests of t, which are too large."), "{message}");
+}
