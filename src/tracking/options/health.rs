@@ -6,6 +6,7 @@ use crate::log::run;
 use crate::pg::spi;
 use crate::tracking::declarations::own_sites;
 use crate::tracking::options::definitions::{self, Confirmation};
+use crate::tracking::options::draws::{self, Draw, Shared};
 use crate::tracking::options::follow::{gone_sites, members};
 use crate::tracking::options::ranges::{self, Ranged};
 use crate::tracking::options::{home, interleaved};
@@ -33,7 +34,7 @@ pub struct Findings {
     unconfirmed: BTreeMap<(SiteId, bool), Vec<String>>,
     /// Schemas in which sites have numbers.
     numbered: BTreeSet<String>,
-    is_shared: bool,
+    shared: Shared,
 }
 
 impl Findings {
@@ -44,7 +45,9 @@ impl Findings {
     /// Adds those of a table that so many sites have written. The caller is its owner.
     pub fn of_table(&mut self, tracked: &Tracked, label: &str, writers: usize) -> Result<()> {
         let (declarations, options) = (&tracked.declarations, tracked.options());
-        self.is_shared |= members(tracked).len() > 1;
+        if members(tracked).len() > 1 {
+            self.shared.insert(tracked.table, tracked.columns.iter().map(|column| column.name.clone()).collect());
+        }
         if writers > 1 && is_unguarded_tree(tracked)? {
             let advice =
                 "Check the tree, and rebuild it at one site. Then give its table the option home, check or quiet.";
@@ -205,8 +208,8 @@ impl Findings {
         let mut found = Vec::from_iter(self.causes.into_iter().map(|((code, status, opening, advice), subjects)| {
             Problem::new(code, status, format!("{opening}: {}.", list(&subjects))).about_all(&subjects).advise(advice)
         }));
-        for schema in if self.is_shared { catalog::tracked_schemas()? } else { Vec::new() } {
-            found.extend(undivided(&schema)?);
+        if !self.shared.is_empty() {
+            found.extend(undivided(&self.shared)?);
         }
         Ok(found)
     }
@@ -219,20 +222,51 @@ fn is_unguarded_tree(tracked: &Tracked) -> Result<bool> {
         && catalog::rule_queries(tracked.table, true)?.is_empty())
 }
 
-fn undivided(schema: &str) -> Result<Option<Problem>> {
-    let (rules, tracked) = (Rules::read(schema)?, catalog::tracked_tables()?);
-    if !rules.is_whole() {
-        return Ok(None);
+/// Returns a problem for each schema that has, or draws from, sequences with the same numbers at each site.
+fn undivided(shared: &Shared) -> Result<Vec<Problem>> {
+    let (named, tracked) = (ranges::all_named()?, catalog::tracked_tables()?);
+    let is_tracked = |table: &_| tracked.iter().any(|(other, _)| other == table);
+    let mut by_schema = BTreeMap::from_iter(catalog::tracked_schemas()?.into_iter().map(|schema| (schema, Vec::new())));
+    for draw in draws::without_blocks(shared)?.into_iter().filter(|draw| !named.contains_key(&draw.sequence.oid)) {
+        by_schema.entry(draw.schema.clone()).or_default().push(draw);
     }
-    let is_shared = |table: &_| tracked.iter().any(|(other, _)| other == table);
-    let labels = ranges::undivided(schema, &definitions::for_each_table(schema)?, |name| rules.skips(name), is_shared)?;
-    let message = format!("These sequences give the same numbers at each site that has them: {}.", list(&labels));
+    let mut found = Vec::new();
+    for (schema, mut draws) in by_schema {
+        let rules = Rules::read(&schema)?;
+        draws.retain(|draw| !rules.skips(&draw.name()));
+        let mut labels = BTreeSet::from_iter(draws.iter().map(|draw| draw.sequence.label.clone()));
+        if rules.is_whole() {
+            let options = definitions::for_each_table(&schema)?;
+            let own = ranges::undivided(&schema, &options, |name| rules.skips(name), is_tracked)?;
+            labels.extend(own.into_iter().filter(|one| !named.contains_key(&one.oid)).map(|one| one.label));
+        }
+        if !labels.is_empty() {
+            found.push(undivided_problem(&schema, rules.is_whole(), &Vec::from_iter(labels), &draws));
+        }
+    }
+    Ok(found)
+}
+
+fn undivided_problem(schema: &str, is_whole: bool, labels: &[String], draws: &[Draw]) -> Problem {
+    let message = format!("These sequences give the same numbers at each site that has them: {}.", list(labels));
+    let mut names = Vec::from_iter(draws.iter().filter(|draw| draw.sequence.can_be_divided).map(Draw::name));
+    names.extend(names.is_empty().then(|| "NAME".to_owned()));
+    let options = quote_literal(&serde_json::json!({ "*": { "sequences": names } }).to_string());
+    // Without the argument `tables`, the call would track the whole schema.
+    let tables =
+        draws.first().filter(|_| !is_whole).map(|draw| format!("tables => ARRAY[{}], ", quote_literal(&draw.table)));
     let call = format!(
-        r#"SELECT gundb.track_schema({}, options => '{{"*": {{"sequences": ["NAME"]}}}}');"#,
-        quote_literal(schema)
+        "SELECT gundb.track_schema({}, {}options => {options});",
+        quote_literal(schema),
+        tables.unwrap_or_default()
     );
-    let problem = Problem::warning(Code::SequenceUndivided, message).about_all(&labels);
-    let problem =
-        problem.command("To give each site a range, run", call).advise("Its argument skip leaves a sequence as it is.");
-    Ok((!labels.is_empty()).then_some(problem))
+    let lead = if is_whole {
+        "To give each site a range, run"
+    } else {
+        "At the site that began the table, give each site a range:"
+    };
+    Problem::warning(Code::SequenceUndivided, message)
+        .about_all(labels)
+        .command(lead, call)
+        .advise("Its argument skip leaves a sequence as it is.")
 }

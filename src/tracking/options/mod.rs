@@ -8,12 +8,14 @@
 //! | `follow` | the work that follows from options at each site; giving out numbers |
 //! | `interleaved` | keys of other sites that arrive, and keys that were drawn out of turn |
 //! | `ranges`, `series` | sequences and columns that count in this site's range |
+//! | `draws` | the sequences that defaults reach |
 //! | `home` | rows that only one site may change |
 //! | `rules` | queries that should return no rows |
 //! | `health` | problems with all of these |
 
 pub mod declare;
 pub mod definitions;
+pub mod draws;
 pub mod follow;
 pub mod health;
 pub mod home;

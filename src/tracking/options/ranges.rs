@@ -1,14 +1,15 @@
 //! The sequences that the option `sequences` names. Each counts in this site's range, by its MINVALUE and MAXVALUE.
 //!
 //! Must hold: they are changed and created with the rights of the tables' owner. A site creates another's sequence
-//! once, so that it can be dropped.
+//! once, so that it can be dropped. A sequence is named by one schema at most, since a site's number is one schema's.
 
-use crate::catalog::{self, SchemaSequence, Sequence};
+use crate::catalog::{self, QualifiedName, SchemaSequence, Sequence};
 use crate::error::{Error, Result, state};
 use crate::pg::spi;
 use crate::tracking::declarations::own_sites;
 use crate::tracking::keys;
 use crate::tracking::options::definitions::{self, SCHEMA_OPTIONS};
+use crate::tracking::options::draws::Draw;
 use gundb_core::sync::filter::Filter;
 use gundb_core::tracked::key_blocks::Block;
 use gundb_core::tracked::numbering::Range;
@@ -16,7 +17,7 @@ use gundb_core::tracked::options::{TableOptions, listed};
 use gundb_core::tracked::schema::is_skipped;
 use pgrx::pg_sys::Oid;
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 const SEQUENCE_DECLARED: &str = "SequenceDeclared";
 
@@ -46,6 +47,41 @@ pub fn is_named(options: &TableOptions, one: &SchemaSequence) -> bool {
         && (listed(&options.sequences).contains(name) || *table == Oid::INVALID && is_made_at_run_time(options, name))
 }
 
+/// Returns the sequences of a schema, and those of other schemas that the options name as `schema.name`. These have
+/// that as their name. Those that get blocks of keys are left to them.
+fn candidates(schema: &str, options: &TableOptions) -> Result<Vec<SchemaSequence>> {
+    let (mut all, names) = (catalog::sequences_of_schema(schema)?, listed(&options.sequences));
+    let others = BTreeSet::from_iter(names.iter().filter_map(|name| Some(name.split_once('.')?.0)));
+    for other in others.into_iter().filter(|other| *other != schema) {
+        for mut one in catalog::sequences_of_schema(other)? {
+            one.sequence.name = format!("{other}.{}", one.sequence.name);
+            let may_have_blocks = one.sequence.table != Oid::INVALID;
+            if names.contains(&one.sequence.name)
+                && (!may_have_blocks || catalog::tables_of_sequence(one.sequence.oid)?.is_empty())
+            {
+                all.push(one);
+            }
+        }
+    }
+    Ok(all)
+}
+
+/// Returns the sequences that count in a range, each with the schema whose options name it.
+pub fn all_named() -> Result<HashMap<Oid, String>> {
+    let mut all = HashMap::new();
+    for ranged in Ranged::all()? {
+        all.extend(ranged.sequences()?.iter().map(|one| (one.oid, ranged.schema.clone())));
+    }
+    Ok(all)
+}
+
+/// Returns true if options that do not hold yet would give a sequence a range.
+pub fn would_name(options: &TableOptions, draw: &Draw) -> bool {
+    let is_own = draw.sequence.schema == draw.schema;
+    draw.sequence.can_be_divided
+        && (listed(&options.sequences).contains(&draw.name()) || is_own && is_made_at_run_time(options, &draw.name()))
+}
+
 /// Returns true if a pattern names a sequence, so that the other sites create it by themselves.
 pub fn travels(schema: &str, name: &str) -> Result<bool> {
     Ok(is_made_at_run_time(&definitions::for_each_table(schema)?, name))
@@ -56,18 +92,18 @@ fn is_made_at_run_time(options: &TableOptions, name: &str) -> bool {
     Filter::parse(&patterns).is_ok_and(|patterns| is_skipped(&patterns, name))
 }
 
-/// Returns the quoted names of the sequences that give the same numbers at each site, other than those of local tables.
+/// Returns the sequences of a schema that give the same numbers at each site, other than those of local tables.
 pub fn undivided(
     schema: &str,
     options: &TableOptions,
     is_skipped: impl Fn(&str) -> bool,
     is_shared: impl Fn(&Oid) -> bool,
-) -> Result<Vec<String>> {
+) -> Result<Vec<Sequence>> {
     let mut all = catalog::sequences_of_schema(schema)?;
     all.retain(|one| !is_named(options, one) && !is_skipped(&one.sequence.name));
     all.retain(|one| one.users.is_empty() || one.users.iter().any(&is_shared));
     all.retain(|one| !one.can_be_divided || one.sequence.table == Oid::INVALID);
-    Ok(all.into_iter().map(|one| one.sequence.label).collect())
+    Ok(all.into_iter().map(|one| one.sequence).collect())
 }
 
 /// Raises an error if a sequence that the options name anew cannot count in ranges.
@@ -75,7 +111,7 @@ pub fn refuse_unfit(schema: &str, before: &TableOptions, options: &TableOptions)
     if options.sequences == before.sequences {
         return Ok(());
     }
-    let all = catalog::sequences_of_schema(schema)?;
+    let (all, named) = (candidates(schema, options)?, all_named()?);
     let is_new_name = |name: &&String| !name.contains('*') && !listed(&before.sequences).contains(name);
     for name in listed(&options.sequences).iter().filter(is_new_name) {
         if !all.iter().any(|one| one.can_be_divided && one.sequence.name == *name) {
@@ -84,6 +120,10 @@ pub fn refuse_unfit(schema: &str, before: &TableOptions, options: &TableOptions)
         }
     }
     for SchemaSequence { sequence, .. } in all.iter().filter(|one| is_named(options, one) && !is_named(before, one)) {
+        if let Some(other) = named.get(&sequence.oid).filter(|other| *other != schema) {
+            let message = format!("sequence {} has its range from schema \"{other}\"", sequence.label);
+            return Err(Error::new(state::DUPLICATE_OBJECT, message).hint("Leave it out here.").into());
+        }
         if !catalog::may_own(sequence.oid)? {
             return Err(Error::new(state::PRIVILEGE, format!("must be owner of sequence {}", sequence.label)).into());
         }
@@ -122,7 +162,7 @@ impl Ranged {
     }
 
     pub fn sequences(&self) -> Result<Vec<Sequence>> {
-        let all = catalog::sequences_of_schema(&self.schema)?.into_iter();
+        let all = candidates(&self.schema, &self.options)?.into_iter();
         Ok(all.filter(|one| is_named(&self.options, one)).map(|one| one.sequence).collect())
     }
 
@@ -159,7 +199,9 @@ impl Ranged {
                 continue;
             }
             sequence.confine(self.range.map(Range::block))?;
-            if is_made_at_run_time(&self.options, &sequence.name) && !had.contains(&sequence.name) {
+            let is_own = || present.iter().any(|one| one.sequence.oid == sequence.oid);
+            let is_foreign = listed(&self.options.sequences).contains(&sequence.name) && !is_own();
+            if !is_foreign && is_made_at_run_time(&self.options, &sequence.name) && !had.contains(&sequence.name) {
                 let declared = Declared { name: sequence.name, max: sequence.type_max, increment: sequence.increment };
                 catalog::define_for_table(SEQUENCE_DECLARED, &self.schema, &declared)?;
             }
@@ -182,8 +224,16 @@ pub fn maintain_all() -> Result<()> {
 
 /// Returns a sequence if it counts in a range.
 pub fn find(sequence: Oid) -> Result<Option<Sequence>> {
-    let Some(ranged) = Ranged::of(catalog::qualified_name(sequence)?.schema)? else { return Ok(None) };
-    Ok(ranged.sequences()?.into_iter().find(|one| one.oid == sequence && ranged.confines(one)))
+    let QualifiedName { schema, table: name } = catalog::qualified_name(sequence)?;
+    let qualified = format!("{schema}.{name}");
+    for ranged in Ranged::all()? {
+        if (ranged.schema == schema || listed(&ranged.options.sequences).contains(&qualified))
+            && let Some(found) = ranged.sequences()?.into_iter().find(|one| one.oid == sequence && ranged.confines(one))
+        {
+            return Ok(Some(found));
+        }
+    }
+    Ok(None)
 }
 
 /// Skips one to two hundredths of the range in each sequence that is not `done`, and adds it to those.

@@ -5,19 +5,20 @@ use crate::error::{Error, Result, state};
 use crate::pg::boundary;
 use crate::tracking::column::{Column, Form};
 use crate::tracking::merge::unique_columns;
+use crate::tracking::options::draws::{self, Shared};
 use crate::tracking::options::{declare, ranges};
 use crate::tracking::schema::rules::Rules;
 use crate::tracking::table::Tracked;
 use gundb_core::tracked::options::{TableOptions, listed};
 use gundb_core::tracked::schema::local_content;
 use gundb_core::tracked::{FirstStep, is_named_like_number, is_named_like_reference};
-use pgrx::pg_sys::Oid;
+use std::collections::BTreeSet;
 
 /// The facts about the tables so far that are, or would be, shared.
 #[derive(Default)]
 pub struct Forecast<'a> {
     all: &'a [SchemaTable],
-    shared: Vec<Oid>,
+    shared: Shared,
     has_blocks: bool,
     has_references: bool,
 }
@@ -30,7 +31,8 @@ impl<'a> Forecast<'a> {
     /// Returns the warnings of a table that gets these options.
     pub fn of_table(&mut self, table: &SchemaTable, tracked: &Tracked, wanted: &TableOptions) -> Result<Vec<String>> {
         let options = wanted.clone().or(&declare::present(tracked));
-        self.shared.push(table.oid);
+        let names = tracked.columns.iter().map(|column| column.name.clone());
+        self.shared.insert(table.oid, names.filter(|name| !listed(&options.exclude).contains(name)).collect());
         self.has_blocks = self.has_blocks || !options.is_interleaved() && !catalog::sequences_of(table.oid)?.is_empty();
         self.has_references |= options.references.is_some();
         let mut found = Vec::from_iter(local_content(&table.name).map(|what| format!("skip it if it holds {what}")));
@@ -63,9 +65,20 @@ impl<'a> Forecast<'a> {
                 || self.all.iter().any(names))
     }
 
+    /// Returns the quoted names of the sequences that would give the same numbers at each site.
+    fn undivided(&self, schema: &str, each: &TableOptions, rules: &Rules) -> Result<Vec<String>> {
+        let own = ranges::undivided(schema, each, |name| rules.skips(name), |table| self.shared.contains_key(table))?;
+        let (mut draws, named) = (draws::without_blocks(&self.shared)?, ranges::all_named()?);
+        draws.retain(|draw| !rules.skips(&draw.name()) && !ranges::would_name(each, draw));
+        let all = own.into_iter().map(|one| (one.oid, one.label));
+        let all = all.chain(draws.into_iter().map(|draw| (draw.sequence.oid, draw.sequence.label)));
+        let labels = BTreeSet::from_iter(all.filter(|(oid, _)| !named.contains_key(oid)).map(|(_, label)| label));
+        Ok(Vec::from_iter(labels))
+    }
+
     /// Warns of what concerns the whole schema.
     pub fn warn(self, schema: &str, each: &TableOptions, rules: &Rules) -> Result<()> {
-        let undivided = ranges::undivided(schema, each, |name| rules.skips(name), |table| self.shared.contains(table))?;
+        let undivided = self.undivided(schema, each, rules)?;
         let warnings = [
             (
                 !undivided.is_empty(),

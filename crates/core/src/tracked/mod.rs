@@ -17,6 +17,7 @@
 //! | `cut` | cuts of the history, and the rows that they carry |
 //! | `carry` | the carried row of a key; the changes that count under a cut |
 //! | `slip` | slips in events that no table has written |
+//! | `draws` | the sequences that a default reaches |
 //! | `layout` | the columns of each site, and their first values |
 //! | `unique` | the unique constraints of each site |
 //! | `stage` | the columns of a table that joins |
@@ -32,6 +33,7 @@ mod change;
 mod clash;
 mod conflict;
 mod cut;
+pub mod draws;
 mod history;
 pub mod key_blocks;
 mod layout;
