@@ -48,6 +48,38 @@ pub fn defined_keys(kind: &str) -> Result<Vec<String>> {
     read("SELECT DISTINCT d.key FROM gundb.definition d WHERE d.type = $1", &[arg::text(kind)], |row| row.text(1))
 }
 
+/// One of several runs of a migration.
+pub struct RepeatedRun {
+    pub name: String,
+    pub site: SiteId,
+    pub dot: String,
+    /// Number of all runs with that name.
+    pub count: i64,
+    /// The streams that its transaction has appended to, other than the system stream.
+    pub streams: Vec<String>,
+}
+
+/// Returns the definitions of a type whose key has several, in total order.
+pub fn repeated_runs(kind: &str) -> Result<Vec<RepeatedRun>> {
+    let statement = "
+        SELECT d.key, d.site, gundb.dot(d.site, d.stream, d.lane, d.seq)::text, d.runs,
+               ARRAY(SELECT t.name FROM gundb.transaction_span s JOIN gundb.stream_table t ON gundb.stream_id(t.name) = s.stream
+                      WHERE s.site = d.site AND s.xact = d.xact AND t.name <> 'gundb')
+          FROM (SELECT gundb.stream_id('gundb') AS stream, key, site, lane, seq, hlc, xact, count(*) OVER (PARTITION BY key) AS runs
+                  FROM gundb.definition WHERE type = $1) d
+         WHERE d.runs > 1 ORDER BY d.hlc, d.site";
+    read(statement, &[arg::text(kind)], |row| {
+        let site = SiteId(Uuid::from_bytes(row.uuid(2)?));
+        Some(RepeatedRun {
+            name: row.text(1)?,
+            site,
+            dot: row.text(3)?,
+            count: row.int8(4)?,
+            streams: row.text_array(5)?,
+        })
+    })
+}
+
 /// Returns the sites that track any table.
 pub fn tracking_sites() -> Result<Vec<SiteId>> {
     let statement = "SELECT DISTINCT d.site FROM gundb.definition d WHERE d.type = $1 ORDER BY 1";

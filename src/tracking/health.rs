@@ -12,7 +12,7 @@ use crate::tracking::histories::{Histories, contested_parts, each_history, with_
 use crate::tracking::options::health::Findings;
 use crate::tracking::partitions::hidden;
 use crate::tracking::table::{self, Part, Tracked};
-use crate::tracking::{blank, clashes, first, followers, keys, loss_problems, orphans, refusal, scopes, stage};
+use crate::tracking::{blank, clashes, first, followers, keys, loss_problems, once, orphans, refusal, scopes, stage};
 use crate::view::build::clock_of;
 use crate::{catalog, sql_function};
 use gundb_core::SiteId;
@@ -71,6 +71,7 @@ fn all_problems() -> Result<Vec<Problem>> {
     }
     all.extend(loss_problems::all(|loss| matches!(loss, Loss::ToDroppedColumn(_)))?);
     all.extend(delivery::problems()?);
+    all.extend(once::problems()?);
     all.extend(of_options.finish()?);
     crate::tracking::schema::drift::problems(&mut all)?;
     Ok(all)
