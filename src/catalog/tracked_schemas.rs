@@ -91,6 +91,8 @@ pub struct ColumnFacts {
     /// True if it is the whole key and an integer, and has neither a default, nor a sequence, nor a foreign key.
     pub is_bare_key: bool,
     pub is_large_object: bool,
+    /// Name of its type, if a new row has NULL in it.
+    pub null_type: Option<String>,
 }
 
 /// Returns the columns of a table that events have.
@@ -104,7 +106,8 @@ pub fn column_facts(table: Oid) -> Result<Vec<ColumnFacts>> {
                    AND NOT EXISTS (SELECT FROM pg_constraint k
                                     WHERE k.conrelid = $1 AND k.contype = 'f' AND a.attnum = ANY (k.conkey))
                    AND NOT EXISTS (SELECT FROM gundb.table_sequences($1) s WHERE s.\"column\" = a.attname),
-               b.type = 'oid'::regtype
+               b.type = 'oid'::regtype,
+               CASE WHEN NOT (a.attnotnull OR a.atthasdef OR t.typnotnull) AND t.typdefault IS NULL THEN b.type::regtype::text END
           FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid,
                LATERAL (SELECT coalesce(nullif(t.typbasetype, 0), t.oid) AS type) b
          WHERE a.attrelid = $1 AND a.attnum > 0 AND NOT a.attisdropped AND a.attgenerated = '' ORDER BY a.attnum";
@@ -114,6 +117,7 @@ pub fn column_facts(table: Oid) -> Result<Vec<ColumnFacts>> {
             is_number: row.bool(2)?,
             is_bare_key: row.bool(3)?,
             is_large_object: row.bool(4)?,
+            null_type: row.text(5),
         })
     })
 }

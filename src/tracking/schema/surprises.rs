@@ -3,6 +3,7 @@
 use crate::catalog::{self, ColumnFacts};
 use crate::error::{Error, Result};
 use crate::pg::boundary;
+use crate::tracking::column::is_crdt;
 use crate::tracking::schema::request::chosen_columns;
 use crate::tracking::table::Tracked;
 use gundb_core::tracked::options::{TableOptions, listed};
@@ -17,7 +18,7 @@ pub struct Surprise {
     pub fix: Option<String>,
 }
 
-/// Warns the caller of `track_table` of keys and large objects, if the table may be shared.
+/// Warns the caller of `track_table` of keys, large objects and CRDT columns, if the table may be shared.
 pub fn warn(tracked: &Tracked) -> Result<()> {
     if !tracked.declarations.is_shared()? {
         return Ok(());
@@ -35,6 +36,8 @@ pub fn warn(tracked: &Tracked) -> Result<()> {
         } else if column.is_large_object {
             let hint = "Keep the content in a column of type bytea, or exclude this column.";
             report(large_object_warning(&column), hint.to_owned())?;
+        } else if column.null_type.as_deref().is_some_and(is_crdt) {
+            report(null_warning(&column), format!("Run {}", null_fix(table, &column)?))?;
         }
     }
     Ok(())
@@ -57,6 +60,8 @@ pub fn all(
             surprises.push(Surprise { warning: key_warning(column), fix });
         } else if column.is_large_object {
             surprises.push(Surprise { warning: large_object_warning(column), fix: None });
+        } else if column.null_type.as_deref().is_some_and(is_crdt) {
+            surprises.push(Surprise { warning: null_warning(column), fix: Some(null_fix(table, column)?) });
         } else if column.is_number && is_counter(name) && !sum.contains(name) && !listed(&options.series).contains(name)
         {
             let warning = format!("\"{name}\" is no sum, so if two sites add to it, only the later one counts");
@@ -82,6 +87,17 @@ fn key_warning(column: &ColumnFacts) -> String {
 
 fn large_object_warning(column: &ColumnFacts) -> String {
     format!("\"{}\" refers to large objects, which other sites do not get", column.name)
+}
+
+fn null_warning(column: &ColumnFacts) -> String {
+    format!("\"{}\" is NULL in new rows, and whatever is added to NULL is lost", column.name)
+}
+
+fn null_fix(table: Oid, column: &ColumnFacts) -> Result<String> {
+    let (table, column) = (catalog::quoted_table(table)?, catalog::quote_identifier(&column.name));
+    Ok(format!(
+        "ALTER TABLE {table} ALTER {column} SET DEFAULT '{{}}'; UPDATE {table} SET {column} = '{{}}' WHERE {column} IS NULL;"
+    ))
 }
 
 /// Returns the statements that let sites divide the keys of a sequence.
