@@ -10,19 +10,19 @@
 //! Unsafe: datums.
 
 use crate::error::{Error, Result, state};
-use crate::pg::boundary::try_pg;
+use crate::pg::boundary::{try_pg, warning_with_hint};
 use crate::pg::datum::{bytes_of, text_of};
 use crate::pg::jsonb;
 use crate::pg::partition::Partition;
-use crate::settings;
 use crate::tracking::column::{Column, Form};
 use crate::tracking::pinned::{self, Settings};
 use crate::tracking::table::Tracked;
 use crate::tracking::told::{ExpectedRow, UNLIMITED, own_text};
 use crate::tracking::{conversion, events};
+use crate::{catalog, settings};
 use gundb_core::Decimal;
 use gundb_core::json::{Json, Limits, Printer, TooLarge, canonical_text};
-use gundb_core::tracked::{self, ADD, merge_crdts};
+use gundb_core::tracked::{self, ADD, Overwrite, merge_crdts};
 use pgrx::PgMemoryContexts;
 use pgrx::pg_sys::{self, Datum};
 use std::borrow::Cow;
@@ -127,13 +127,15 @@ pub struct Content<'a> {
     outputs: Vec<Option<Box<pg_sys::FmgrInfo>>>,
     memory: PgMemoryContexts,
     limit: usize,
+    /// True if it has warned of an overwritten CRDT value.
+    has_warned: bool,
 }
 
 impl<'a> Content<'a> {
     pub fn of(tracked: &'a Tracked) -> Content<'a> {
         let outputs = tracked.columns.iter().map(|_| None).collect();
         let memory = PgMemoryContexts::new("gundb output functions");
-        Content { tracked, outputs, memory, limit: settings::max_event_bytes() }
+        Content { tracked, outputs, memory, limit: settings::max_event_bytes(), has_warned: false }
     }
 
     /// Returns whether two rows have the same key and scope.
@@ -269,23 +271,46 @@ impl<'a> Content<'a> {
         Ok(tracked::number(&after).zip(before).map(|(after, before)| after.plus(&before.negated())))
     }
 
-    /// Returns whether a change has replaced a CRDT value by one that lacks some of it.
+    /// Returns whether a change has replaced a CRDT value by one that lacks some of it. Raises an error if the merge
+    /// would double a counter, and warns if it undoes an overwrite.
     ///
     /// # Safety
     /// Both are rows of the table.
     pub unsafe fn needs_merge(&mut self, before: &Row, row: &Row) -> Result<bool> {
+        let mut needs_merge = false;
         for (number, column) in self.tracked.columns.iter().enumerate() {
             // SAFETY: the caller's promise.
             unsafe {
                 if column.is_crdt && !is_same(column, before, row) {
                     let after = self.parsed(number, row.value(column))?;
-                    if merge_crdts(&self.parsed(number, before.value(column))?, &after) != after {
-                        return Ok(true);
+                    let before = self.parsed(number, before.value(column))?;
+                    if merge_crdts(&before, &after) != after {
+                        Overwrite::of(&before, &after).map_or(Ok(()), |overwrite| self.object(column, overwrite))?;
+                        needs_merge = true;
                     }
                 }
             }
         }
-        Ok(false)
+        Ok(needs_merge)
+    }
+
+    fn object(&mut self, column: &Column, overwrite: Overwrite) -> Result<()> {
+        let subject =
+            || Result::Ok(format!("column \"{}\" of {}", column.name, catalog::quoted_table(self.tracked.table)?));
+        match overwrite {
+            Overwrite::Reissued => Err(Error::new(
+                state::INVALID_PARAMETER,
+                format!("cannot overwrite {} with a reissued counter", subject()?),
+            )
+            .detail("A tracked table merges the two counters, which would add the copy to the old total.")
+            .hint("Change the counter by +, - or gundb.transfer(). To add another, write x || gundb.reissue(y).")
+            .into()),
+            Overwrite::Fresh if core::mem::replace(&mut self.has_warned, true) => Ok(()),
+            Overwrite::Fresh => warning_with_hint(
+                format!("{} keeps its old content, since a tracked table merges what is written", subject()?),
+                "Change the value by its operators and functions, such as - or gundb.remove().",
+            ),
+        }
     }
 
     /// Returns a row as events would give it.

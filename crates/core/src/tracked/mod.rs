@@ -8,6 +8,7 @@
 //! | `change` | an event, read as a change of a row |
 //! | `history` | the changes of one key |
 //! | `row` | the row that they give |
+//! | `overwrite` | writes that replace a CRDT value |
 //! | `conflict` | writes that lost |
 //! | `overlap` | transactions that one server would have ordered |
 //! | `loss` | conflicts of which a person must be told |
@@ -43,6 +44,7 @@ mod moves;
 pub mod numbering;
 pub mod options;
 mod overlap;
+mod overwrite;
 mod row;
 pub mod schema;
 pub mod scope;
@@ -64,6 +66,7 @@ pub use lineage::{Lineage, Membership};
 pub use loss::{Loss, is_named_like_amount};
 pub use moves::{Departure, other_half, paired_ids};
 pub use overlap::{Weight, is_time_of_writing};
+pub use overwrite::Overwrite;
 pub use row::{Cell, Row, merge_crdts, number};
 pub use slip::ignored_part;
 pub use stage::{Joiner, Stage};
