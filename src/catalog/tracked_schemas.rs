@@ -26,14 +26,15 @@ pub fn tables_of_schema(schema: &str) -> Result<Vec<SchemaTable>> {
     tables_where("n.nspname = $1", arg::text(schema))
 }
 
-/// Returns the child and the parent of each foreign key between two tables of a schema.
-pub fn references_in_schema(schema: &str) -> Result<Vec<(Oid, Oid)>> {
+/// Returns the child, the parent and the parent's schema of each foreign key from a table of a schema to another table.
+pub fn references_in_schema(schema: &str) -> Result<Vec<(Oid, Oid, String)>> {
     let statement = "
-        SELECT coalesce(pg_partition_root(k.conrelid), k.conrelid)::oid, k.confrelid
+        SELECT coalesce(pg_partition_root(k.conrelid), k.conrelid)::oid, k.confrelid,
+               (SELECT m.nspname::text FROM pg_class c JOIN pg_namespace m ON m.oid = c.relnamespace WHERE c.oid = k.confrelid)
           FROM pg_constraint k JOIN pg_namespace n ON n.oid = k.connamespace
          WHERE k.contype = 'f' AND k.conparentid = 0
            AND coalesce(pg_partition_root(k.conrelid), k.conrelid) <> k.confrelid AND n.nspname = $1 ORDER BY k.conname";
-    select(statement, &[arg::text(schema)], |row| Some((row.oid(1)?, row.oid(2)?)))
+    select(statement, &[arg::text(schema)], |row| Some((row.oid(1)?, row.oid(2)?, row.text(3)?)))
 }
 
 /// Returns a table, unless it was dropped.

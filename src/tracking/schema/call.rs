@@ -18,13 +18,13 @@ use crate::tracking::schema::parents::Parents;
 use crate::tracking::schema::request::{Request, parse_options};
 use crate::tracking::schema::rules::{self, Rules};
 use crate::tracking::schema::scope_plan::ScopePlan;
-use crate::tracking::schema::surprises;
+use crate::tracking::schema::{surprises, waiting};
 use crate::tracking::table;
 use gundb_core::quantity;
 use gundb_core::sync::filter::Filter;
 use gundb_core::tracked::options::{EACH_TABLE, TableOptions};
 use pgrx::pg_sys::Oid;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 const BETWEEN_NOTICES: Duration = Duration::from_secs(15);
@@ -112,9 +112,16 @@ fn track_schema(arguments: &Arguments) -> Result<Vec<Attempt>> {
         let differing_parent = parents.of(table.oid).iter().find(|parent| differing.contains(*parent));
         let predicted = match refusal.map_or_else(|| plan.predict(), |it| Ok(Outcome::Refused(it)))? {
             Outcome::Already if scopes.gains(table) => Outcome::Tracked,
+            Outcome::Joined => match waiting::foreign_parent_to_join(table, &parents)? {
+                Some(parent) => Outcome::Waits(format!(
+                    "it refers to table {}, which has rows and has not joined; track that table, or skip it",
+                    catalog::quoted_table(parent)?
+                )),
+                None => Outcome::Joined,
+            },
             predicted => predicted,
         };
-        let outcome = match (predicted, differing_parent) {
+        let mut outcome = match (predicted, differing_parent) {
             (Outcome::Tracked | Outcome::Joined, _) if is_held_up && !arguments.dry_run => {
                 Outcome::Waits("nothing changes until the scopes of all tables are settled; then call again".to_owned())
             }
@@ -128,8 +135,11 @@ fn track_schema(arguments: &Arguments) -> Result<Vec<Attempt>> {
             ),
             (predicted, _) => plan.carry_out(predicted)?,
         };
-        if matches!(&outcome, Outcome::Refused(refusal) if refusal.sqlstate == *state::BEGUN_APART) {
+        if let Outcome::Refused(refusal) = &mut outcome
+            && refusal.sqlstate == *state::BEGUN_APART
+        {
             differing.push(table.oid);
+            refusal.why.push_str(&of_joined_children(table.oid, &parents)?);
         }
         let forecast = match outcome {
             Outcome::Tracked | Outcome::Joined | Outcome::Already | Outcome::Waits(_) if arguments.dry_run => {
@@ -147,6 +157,18 @@ fn track_schema(arguments: &Arguments) -> Result<Vec<Attempt>> {
         forecast.warn(schema, &each, &rules)?;
     }
     Ok(attempts)
+}
+
+/// Returns sentences on the tables that refer to a refused one and have joined before it, as in a circle.
+fn of_joined_children(parent: Oid, parents: &Parents) -> Result<String> {
+    let mut labels = BTreeSet::new();
+    for child in parents.children_of(parent) {
+        if table::find(child)?.is_some_and(|tracked| !tracked.is_blank()) {
+            labels.insert(catalog::quoted_table(child)?);
+        }
+    }
+    let harm = "has joined already, so its rows of other sites may refer to this site's rows with the same keys";
+    Ok(labels.iter().flat_map(|label| [" Table ", label, " ", harm, "."]).collect())
 }
 
 /// Records the tables that wait, in place of what earlier calls have recorded of them.

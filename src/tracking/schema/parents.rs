@@ -1,8 +1,7 @@
-//! The foreign keys among the tables of a schema.
+//! The foreign keys of the tables of a schema, and of the schemas that they lead to.
 //!
 //! Must hold: no table joins while a parent's rows differ from those of the other sites, unless the two are in a
-//! circle or in different schemas. The arriving rows would refer to this site's rows of the same keys, and keep these
-//! from getting new keys.
+//! circle. The arriving rows would refer to this site's rows of the same keys, and keep these from getting new keys.
 
 use crate::catalog::{self, SchemaTable};
 use crate::error::Result;
@@ -15,14 +14,22 @@ pub struct Parents(HashMap<Oid, Vec<Oid>>);
 impl Parents {
     pub fn read(schema: &str) -> Result<Parents> {
         let mut parents: HashMap<Oid, Vec<Oid>> = HashMap::new();
-        for (child, parent) in catalog::references_in_schema(schema)? {
-            parents.entry(child).or_default().push(parent);
+        let (mut seen, mut open) = (HashSet::from([schema.to_owned()]), vec![schema.to_owned()]);
+        while let Some(schema) = open.pop() {
+            for (child, parent, its_schema) in catalog::references_in_schema(&schema)? {
+                parents.entry(child).or_default().push(parent);
+                open.extend(seen.insert(its_schema.clone()).then_some(its_schema));
+            }
         }
         Ok(Parents(parents))
     }
 
     pub fn of(&self, table: Oid) -> &[Oid] {
         self.0.get(&table).map_or(&[], Vec::as_slice)
+    }
+
+    pub fn children_of(&self, table: Oid) -> impl Iterator<Item = Oid> {
+        self.0.iter().filter(move |(_, parents)| parents.contains(&table)).map(|(child, _)| *child)
     }
 
     /// Returns the parents of a table that do not refer back to it, directly or through other tables.

@@ -70,18 +70,37 @@ pub fn try_to_track(table: Oid, refusals: &mut Refusals) -> Result<bool> {
     Ok(false)
 }
 
-/// Returns true if a table refers to another of its schema that other sites share, and that has not joined them. When
-/// that table joins, its declaration makes the worker look at all waiting tables again.
+/// Returns true if a table refers to another that other sites share, and that has not joined them. When that table
+/// joins, its declaration makes the worker look at all waiting tables again.
 fn has_parent_to_join(table: &SchemaTable, rules: &Rules) -> Result<bool> {
-    let waiting = catalog::waiting_tables()?;
-    for parent in Parents::read(&table.schema)?.outside_circles(table.oid) {
+    let parents = Parents::read(&table.schema)?;
+    for parent in parents.outside_circles(table.oid) {
         let Some(parent) = catalog::schema_table(parent)?.filter(|one| one.schema == table.schema) else { continue };
-        let request = waiting.iter().find(|one| one.table == parent.oid).map(|one| Request::parse(&one.request));
-        let request = request.transpose()?.unwrap_or_default();
-        let plan = Plan::of(&parent, &request, rules)?;
-        if matches!(spi::as_table_owner(parent.oid, || plan.predict())?, Outcome::Joined) {
+        if is_to_join(&parent, rules)? {
             return Ok(true);
         }
     }
-    Ok(false)
+    Ok(foreign_parent_to_join(table, &parents)?.is_some())
+}
+
+/// Returns such a parent in another schema. Only one with rows counts, since this site may never track that schema.
+pub fn foreign_parent_to_join(table: &SchemaTable, parents: &Parents) -> Result<Option<Oid>> {
+    for &parent in parents.of(table.oid) {
+        if catalog::qualified_name(parent)?.schema != table.schema
+            && parents.outside_circles(table.oid).any(|other| other == parent)
+            && let Some(parent) = catalog::schema_table(parent)?
+            && is_to_join(&parent, &Rules::read(&parent.schema)?)?
+            && !catalog::is_empty(parent.oid)?
+        {
+            return Ok(Some(parent.oid));
+        }
+    }
+    Ok(None)
+}
+
+fn is_to_join(table: &SchemaTable, rules: &Rules) -> Result<bool> {
+    let waiting = catalog::waiting_tables()?.into_iter().find(|one| one.table == table.oid);
+    let request = waiting.map(|one| Request::parse(&one.request)).transpose()?.unwrap_or_default();
+    let plan = Plan::of(table, &request, rules)?;
+    Ok(matches!(spi::as_table_owner(table.oid, || plan.predict())?, Outcome::Joined))
 }
