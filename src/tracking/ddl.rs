@@ -10,20 +10,21 @@ use crate::catalog;
 use crate::error::{Error, Result, state};
 use crate::log::restore;
 use crate::pg::spi::{self, as_table_owner};
-use crate::pg::{advisory, partition};
+use crate::pg::{advisory, partition, sequence};
 use crate::state::{stream, transaction};
 use crate::tracking::capture::write_all;
 use crate::tracking::column::Column;
 use crate::tracking::declarations::declare_name;
 use crate::tracking::key::key_places;
 use crate::tracking::keys::{self, Turn};
+use crate::tracking::ledger::Keys;
 use crate::tracking::options::{ranges, series};
 use crate::tracking::partitions::ddl::{self as partitions, Task};
 use crate::tracking::partitions::hidden;
 use crate::tracking::statement::{self, Statement};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::unfinished::{are_written, unfinished_tables};
-use crate::tracking::{commit_trigger, first, key_guard, migration, refusal, scopes, sums};
+use crate::tracking::{commit_trigger, first, key_guard, migration, refusal, scopes, sums, untracked};
 use pgrx::pg_sys::{self, Oid};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -41,6 +42,8 @@ pub struct Afterwards {
     sequence: Option<Oid>,
     /// The key of its entry in `TASKS`.
     tasks: Option<usize>,
+    /// True if it may rename the tables in `UNTRACKED`.
+    renames: bool,
 }
 
 /// A tracked table as it was before a statement that alters it.
@@ -57,6 +60,8 @@ thread_local! {
     static BEFORE: RefCell<BTreeMap<u32, Before>> = const { RefCell::new(BTreeMap::new()) };
     /// The work on partitions, by the address of the statement. That of a failed one stays until the address is reused.
     static TASKS: RefCell<BTreeMap<usize, Vec<Task>>> = const { RefCell::new(BTreeMap::new()) };
+    /// The tables that are no longer tracked, with their streams, as they were before the last statement that renames.
+    static UNTRACKED: RefCell<Vec<(Oid, String)>> = const { RefCell::new(Vec::new()) };
 }
 
 /// Runs before a utility statement. Returns what [`after`] needs, if it is to be called.
@@ -110,8 +115,13 @@ pub unsafe fn before(node: *const pg_sys::Node, is_subcommand: bool) -> Result<O
         TASKS.with_borrow_mut(|all| all.insert(node.addr(), tasks));
         node.addr()
     });
+    let renames = statement.renames && !spi::is_own_ddl() && catalog::notes_columns()?;
+    if renames {
+        statement.altered.map_or(Ok(()), refuse_new_sequence_name)?;
+        UNTRACKED.set(untracked::with_streams(statement.altered)?);
+    }
     if !needs_events_first(&statement)? {
-        return Ok(tasks.map(|_| Afterwards { tasks, ..Afterwards::default() }));
+        return Ok((tasks.is_some() || renames).then(|| Afterwards { tasks, renames, ..Afterwards::default() }));
     }
     write_all()?;
     if let Some(dropped) = statement.tables.as_ref().filter(|_| statement.drops_tables) {
@@ -121,7 +131,8 @@ pub unsafe fn before(node: *const pg_sys::Node, is_subcommand: bool) -> Result<O
     // SAFETY: the caller's promise.
     unsafe { key_guard::refuse_drop(node)? };
     let guards_keys = (statement.cascades && key_guard::first_without_key(function)?.is_none()).then_some(function);
-    let mut afterwards = Afterwards { rewrites: statement.rewrites, guards_keys, tasks, ..Afterwards::default() };
+    let mut afterwards =
+        Afterwards { rewrites: statement.rewrites, guards_keys, tasks, renames, ..Afterwards::default() };
     if let Some(tracked) = statement.altered.map(key_guard::find_with_key).transpose()?.flatten() {
         let (table, name) = (tracked.table, catalog::stream_name_of_table(tracked.table)?);
         let was_fit = objection(table)?.is_none();
@@ -151,7 +162,10 @@ fn needs_events_first(statement: &Statement) -> Result<bool> {
 }
 
 /// Runs after a utility statement.
-pub fn after(Afterwards { altered, rewrites, guards_keys, sequence, tasks }: Afterwards) -> Result<()> {
+pub fn after(Afterwards { altered, rewrites, guards_keys, sequence, tasks, renames }: Afterwards) -> Result<()> {
+    if renames {
+        UNTRACKED.take().iter().try_for_each(|(table, stream)| untracked::note(*table, stream))?;
+    }
     for task in tasks.and_then(|key| TASKS.with_borrow_mut(|all| all.remove(&key))).unwrap_or_default() {
         partitions::after(task)?;
     }
@@ -246,6 +260,25 @@ fn confine_sequences(table: Oid) -> Result<()> {
         }
         _ => Ok(()),
     }
+}
+
+/// Raises an error if a relation is an interleaved sequence that sites know by its name. Under another name, this site
+/// would give out blocks of the keys that the others still draw.
+fn refuse_new_sequence_name(relation: Oid) -> Result<()> {
+    let users = if sequence::bounds(relation).is_some() { catalog::tables_of_sequence(relation)? } else { Vec::new() };
+    for tracked in users.into_iter().filter_map(|table| table::find(table).transpose()) {
+        let tracked = tracked?;
+        for one in catalog::sequences_of(tracked.table)?.into_iter().filter(|one| one.oid == relation) {
+            let Keys { sequence, name, ledger, .. } = Keys::of(one)?;
+            if name == sequence.label && ledger.interleaving().is_some() && tracked.declarations.is_shared()? {
+                return Err(Error::new(state::IMMUTABLE, format!("cannot rename interleaved sequence {name}"))
+                    .detail("No single column owns it, so sites divide its keys by its name.")
+                    .hint("Keep its name and schema.")
+                    .into());
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Raises an error if the trigger of a dropped table comes back, as from `pg_dump -t`. The rows and sequences would be

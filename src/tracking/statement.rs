@@ -35,6 +35,8 @@ pub struct Statement {
     /// The history whose guard it creates, as a restore does.
     pub guards: Option<Oid>,
     pub changes_owner: bool,
+    /// True if it may give the altered relation another name or schema, or else renames a schema.
+    pub renames: bool,
     /// True if it may give the altered table a sequence, or change one.
     pub changes_sequences: bool,
     /// The sequence that it alters; invalid if it creates one.
@@ -167,10 +169,13 @@ pub unsafe fn read(node: *const pg_sys::Node) -> Result<Option<Statement>> {
             T_RenameStmt => {
                 let node = &*node.cast::<pg_sys::RenameStmt>();
                 it.altered = relation(node.relation)?;
+                it.renames = node.renameType == pg_sys::ObjectType::OBJECT_SCHEMA
+                    || it.altered.is_some() && node.subname.is_null();
                 it.tables = TABLE_OR_INDEX.contains(&node.renameType).then(|| Vec::from_iter(it.altered));
             }
             T_AlterObjectSchemaStmt => {
                 it.altered = relation((*node.cast::<pg_sys::AlterObjectSchemaStmt>()).relation)?;
+                it.renames = it.altered.is_some();
                 it.tables = it.altered.map(|table| vec![table]);
             }
             T_ClusterStmt => it.rewrites = true,

@@ -1,6 +1,6 @@
 //! Tables that this site has stopped tracking. Their rows stay, also those that are forgotten afterwards.
 //!
-//! Such a table is known by the name that it had while it was tracked.
+//! Such a table is known by its name. A definition leads from each new name to the stream.
 //!
 //! Unsafe: relations.
 
@@ -35,6 +35,23 @@ pub fn note(table: Oid, stream: &str) -> Result<()> {
     }
     let name = catalog::stream_name_of_table(table)?;
     catalog::define_for_table(TABLE_UNTRACKED, &name, &Untracked { stream: stream.to_owned() })
+}
+
+/// Returns the tables that were tracked here and no longer are, with their streams: all, or `only` one.
+pub fn with_streams(only: Option<Oid>) -> Result<Vec<(Oid, String)>> {
+    let tables = match only {
+        Some(table) if catalog::is_tracked(table)? || catalog::schema_table(table)?.is_none() => Vec::new(),
+        Some(table) => vec![table],
+        None => catalog::namesakes_of_histories()?.iter().map(|table| table.oid).collect(),
+    };
+    let mut found = Vec::new();
+    for table in tables {
+        let stream = stream_of(table)?;
+        if Declarations::read(&stream)?.own_layout()?.is_some() && catalog::table_tracked_by(&stream)?.is_none() {
+            found.push((table, stream));
+        }
+    }
+    Ok(found)
 }
 
 /// Returns the table that a stream has tracked here, if none is tracked by it now. Takes no lock on it.

@@ -76,3 +76,18 @@ INSERT INTO guest VALUES (1);
 ALTER TABLE guest ADD fee numeric(5, 2) DEFAULT 0, ADD twice int GENERATED ALWAYS AS (2 * id) STORED;
 ALTER TABLE guest ADD token uuid DEFAULT gen_random_uuid();
 SELECT type, jsonb_object_keys(data) FROM tracked.guest WHERE type = 'Updated';
+
+-- Renaming needs no rights in gundb, also if the table was tracked.
+CREATE ROLE regress_renamer;
+CREATE SCHEMA renamer AUTHORIZATION regress_renamer CREATE TABLE former (id serial PRIMARY KEY) CREATE TABLE plain (id integer);
+SELECT gundb.track_table('renamer.former') IS NOT NULL AS tracked, gundb.untrack_table('renamer.former');
+SET ROLE regress_renamer;
+ALTER TABLE renamer.former RENAME TO later;
+ALTER TABLE renamer.plain RENAME TO other;
+ALTER INDEX renamer.former_pkey RENAME TO later_pkey;
+ALTER SEQUENCE renamer.former_id_seq RENAME TO later_id_seq;
+RESET ROLE;
+SELECT key, data FROM gundb.definition WHERE type = 'TableUntracked' AND key LIKE 'renamer.%';
+REASSIGN OWNED BY regress_renamer TO current_user;
+DROP OWNED BY regress_renamer;
+DROP ROLE regress_renamer;
