@@ -12,7 +12,7 @@ use crate::catalog;
 use crate::error::{Error, Result, internal, state};
 use crate::log::restore;
 use crate::pg::partition::{self, Partition};
-use crate::pg::spi;
+use crate::pg::{boundary, spi};
 use crate::sql_function;
 use crate::state::changes::TableChanges;
 use crate::state::transaction;
@@ -79,6 +79,11 @@ fn truncate(table: Oid) -> Result<()> {
     Partition::within(root, table)?.map_or(Ok(()), |partition| refusal::refuse_detaching(table, &partition))?;
     if !partition::is_partitioned(table) {
         rows::delete_all(table, &*first::reread(&tracked)?)?;
+    } else if table == root && !catalog::hidden_ranges(&tracked.stream)?.is_empty() {
+        boundary::warning_with_hint(
+            format!("TRUNCATE does not delete the hidden rows of table {}", catalog::quoted_table(table)?),
+            "gundb.tracked_table lists the hidden ranges. Delete their rows at a site that shows them.",
+        )?;
     }
     are_written()
 }

@@ -238,3 +238,14 @@ SELECT stream, row_key FROM gundb.forget_preview('1', '{person}') ORDER BY 1;
 REASSIGN OWNED BY regress_partition_owner TO current_user;
 DROP OWNED BY regress_partition_owner;
 DROP ROLE regress_partition_owner;
+
+-- TRUNCATE warns of the hidden rows that it does not reach.
+CREATE TABLE emptied (id integer PRIMARY KEY) PARTITION BY RANGE (id);
+CREATE TABLE emptied_old PARTITION OF emptied FOR VALUES FROM (0) TO (10);
+CREATE TABLE emptied_new PARTITION OF emptied FOR VALUES FROM (10) TO (20);
+SELECT FROM gundb.track_table('emptied');
+TRUNCATE emptied;
+INSERT INTO emptied VALUES (1), (11);
+DROP TABLE emptied_old;
+TRUNCATE emptied_new;
+TRUNCATE emptied;
