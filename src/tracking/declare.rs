@@ -326,6 +326,16 @@ fn declare(
             proposals.extend(value.map(|value| (column.property.clone(), Some(value))));
         }
     }
+    if plain.declarations.origin == Some(origin) && layouts().any(|(site, _)| !own.contains(site)) {
+        let is_freed = |it: &&Column| excluded_before.contains(&it.property) && !choices.exclude.contains(&it.property);
+        for Column { name, .. } in plain.columns.iter().filter(is_freed) {
+            let label = catalog::quoted_table(table)?;
+            boundary::warning_with_hint(
+                format!("this site's values of column \"{name}\" of {label} replace those of all other sites"),
+                "No history has their values. To keep them, copy the column at those sites before this change arrives.",
+            )?;
+        }
+    }
     first::publish(&plain, origin, proposals)?;
     if choices != plain.declarations.last_choices(Some(origin), false) {
         declare_choices(&plain.stream, origin, choices)?;
