@@ -191,7 +191,66 @@ pub fn keys_with(history: Oid, property: &str, values: &BTreeSet<&str>, or_witho
     spi::connect(|spi| Ok(spi.run(&statement, &args, Mode::Read, 0)?.iter().filter_map(|row| row.text(1)).collect()))
 }
 
+/// Returns the properties that have a value in some event of a history.
+pub fn properties_with(history: Oid, value: &str) -> Result<Vec<String>> {
+    let statement = format!(
+        "SELECT DISTINCT m.key FROM ONLY {} e, jsonb_each_text(e.data) m
+          WHERE e.key IS NOT NULL AND jsonb_typeof(e.data) = 'object' AND m.value = $1",
+        table_label(history)?
+    );
+    let args = [arg::text(value)];
+    spi::connect(|spi| Ok(spi.run(&statement, &args, Mode::Read, 0)?.iter().filter_map(|row| row.text(1)).collect()))
+}
+
+/// Returns the columns that were added to a stream's table and may hold content: no times, flags or counted numbers.
+pub fn added_columns(stream_table: Oid) -> Result<Vec<String>> {
+    let statement = "
+        SELECT quote_ident(a.attname) FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid
+         WHERE a.attrelid = $1 AND a.attnum > 0 AND a.attgenerated = '' AND t.typcategory NOT IN ('B', 'D')
+           AND a.attname NOT IN (SELECT attname FROM pg_attribute WHERE attrelid = 'gundb.definition'::regclass)
+           AND pg_get_serial_sequence(a.attrelid::regclass::text, a.attname) IS NULL
+         ORDER BY a.attnum";
+    let args = [arg::oid(stream_table)];
+    spi::connect(|spi| Ok(spi.run(statement, &args, Mode::Read, 0)?.iter().filter_map(|row| row.text(1)).collect()))
+}
+
 impl ForeignKey {
+    /// Returns the other spellings that a history has for values of the parent's column, each with its value. Only
+    /// texts of a type such as citext, or with a nondeterministic collation, have any.
+    pub fn spellings(
+        &self,
+        pair: &ColumnPair,
+        (history, property): (Oid, &str),
+        values: &BTreeSet<&str>,
+    ) -> Result<BTreeMap<String, String>> {
+        let cast = "
+            SELECT format('::%s%s', b.oid::regtype, ' COLLATE ' || l.oid::regcollation)
+              FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid
+              JOIN pg_type b ON b.oid = coalesce(nullif(t.typbasetype, 0), t.oid) AND b.typcategory = 'S'
+              LEFT JOIN pg_collation l ON l.oid = a.attcollation
+             WHERE a.attrelid = $1::regclass AND a.attnum = $2
+               AND (b.typnamespace <> 'pg_catalog'::regnamespace OR NOT l.collisdeterministic)";
+        let column =
+            [arg::text(self.parent_label.trim_start_matches("ONLY ")), arg::int8(pair.parent_place as i64 + 1)];
+        spi::connect(|spi| {
+            let Some(cast) = spi.run(cast, &column, Mode::Read, 1)?.first().and_then(|row| row.text(1)) else {
+                return Ok(BTreeMap::new());
+            };
+            let statement = format!(
+                "SELECT s, v FROM (SELECT DISTINCT data->>$2 FROM ONLY {}) e (s), unnest($1) v
+                  WHERE s <> ALL ($1) AND v{cast} {} s{cast}",
+                table_label(history)?,
+                pair.parent_equals
+            );
+            let args = [texts(values.iter().copied().map(Some)), arg::text(property)];
+            Ok(spi
+                .run(&statement, &args, Mode::Read, 0)?
+                .iter()
+                .filter_map(|row| row.text(1).zip(row.text(2)))
+                .collect())
+        })
+    }
+
     /// Returns true if rows that refer outlive their parent.
     pub fn unlinks(&self) -> bool {
         self.assignments.is_some()

@@ -4,7 +4,7 @@ use crate::error::{Error, Result, state};
 use crate::forget::moved;
 use crate::forget::reach::{Action, Reach};
 use crate::forget::request::{Giver, new_id, warn_of_reparented};
-use crate::pg::boundary::warning_with_hint;
+use crate::pg::boundary::{warn_client, warning_with_hint};
 use crate::pg::call::{Call, ret};
 use crate::{catalog, sql_function, tracking};
 use gundb_core::StreamId;
@@ -96,6 +96,7 @@ sql_function! {
             warning_with_hint("this site has no events with that key", hint)?;
         }
         givers.values().try_for_each(Giver::warn_of_refusal)?;
+        givers.values().try_for_each(Giver::warn_of_added_columns)?;
         references.iter().rev().try_for_each(|(foreign_key, parents)| {
             let _settings = tracking::pinned::Settings::pin();
             let _away = tracking::options::home::away();
@@ -119,6 +120,18 @@ fn reach(call: Call) -> Result<Reach> {
             format!("cannot search the hidden rows of {table} by the foreign keys of its partitions"),
             "Forget the key also at a site that shows all rows.",
         )?;
+    }
+    for stream in &reach.dropped {
+        warning_with_hint(
+            format!("history \"{stream}\" has the key as a value, but its table and foreign keys were dropped"),
+            "If those events refer to the forgotten row, forget them by their own keys.",
+        )?;
+    }
+    for (table, key) in &reach.reused {
+        let message =
+            format!("key \"{key}\" of {table} has had an unrelated earlier row, whose history is forgotten too");
+        let hint = "gundb.view_history() shows that row. Copy what must be kept, or undo the order by gundb.restore_forgotten().";
+        warn_client(Error::new(state::WARNING, message).hint(hint))?;
     }
     warn_of_reparented(&reach.reparented).map(|()| reach)
 }

@@ -56,6 +56,8 @@ pub struct FormerChild {
     pub lives: Vec<(Life, usize)>,
     /// True if one of them is the key's last row, and no other row has the key now.
     pub owns_key: bool,
+    /// True if a row of another parent, or of none, has had the key too.
+    pub has_others: bool,
 }
 
 /// The rows in a history that have referred to the parents.
@@ -112,15 +114,29 @@ impl<'a> Claims<'a> {
         let properties = self.foreign_key.pairs.iter().map(|pair| property_at(child, pair.child_place));
         let Some(properties) = properties.collect::<Option<Vec<_>>>() else { return Ok(()) };
         let mut reader = Lives::new(self.log, StreamId::of_name(child.stream_name()));
-        for key in self.keys_with(child, properties.iter().copied().enumerate())? {
+        let mut spellings = Vec::new();
+        for (number, (pair, property)) in self.foreign_key.pairs.iter().zip(&properties).enumerate() {
+            spellings.push(self.foreign_key.spellings(
+                pair,
+                (child.stream_table()?, property),
+                &self.own_texts(number),
+            )?);
+        }
+        for key in self.keys_with(child, properties.iter().copied().enumerate(), &spellings)? {
             if let Some(partition) = self.foreign_key.partition
                 && !placement::is_within(child, &key, partition)?
             {
                 continue;
             }
             let (mut lives, mut is_last, mut is_taken) = (Vec::new(), false, false);
+            let mut has_others = false;
             for life in reader.of_key(&key)? {
                 let mut values = if life.has_moved { Vec::new() } else { life.values(child, &properties) };
+                for (text, others) in
+                    values.iter_mut().flatten().flat_map(|(texts, _)| texts.iter_mut().zip(&spellings))
+                {
+                    others.get(text).into_iter().for_each(|usual| text.clone_from(usual));
+                }
                 let parent = values.pop().flatten().and_then(|(texts, written)| {
                     if life.is_alive { self.present.get(&texts).copied() } else { self.holder(&texts, written) }
                 });
@@ -129,12 +145,14 @@ impl<'a> Claims<'a> {
                 }
                 is_last = parent.is_some();
                 is_taken |= parent.is_none() && life.is_alive;
+                has_others |= parent.is_none() && !life.has_moved;
                 lives.extend(parent.map(|parent| (life, parent)));
             }
             found.children.extend((!lives.is_empty()).then(|| FormerChild {
                 part: child.clone(),
                 lives,
                 owns_key: is_last && !is_taken,
+                has_others,
             }));
         }
         Ok(())
@@ -165,7 +183,7 @@ impl<'a> Claims<'a> {
         if self.foreign_key.pairs.len() - others.len() < table.key.len() {
             let all = self.foreign_key.pairs.iter().map(|pair| property_at(table, pair.parent_place)).enumerate();
             let all = all.filter_map(|(number, property)| Some((number, property?)));
-            for key in self.keys_with(table, all)?.iter().filter(|key| !keys.contains(*key)) {
+            for key in self.keys_with(table, all, &[])?.iter().filter(|key| !keys.contains(*key)) {
                 self.add(table, &events_of_key(self.log, stream, key)?, &others, |_| None);
             }
         }
@@ -235,13 +253,15 @@ impl<'a> Claims<'a> {
 
     /// Returns keys of a history, among them all that have had values of the parents. `properties` come with their
     /// numbers in the foreign key. The one with the most values is searched, since it probably selects best.
+    /// `spellings` has the other spellings of the values, by those numbers.
     fn keys_with<'p>(
         &self,
         table: &Tracked,
         properties: impl Iterator<Item = (usize, &'p str)>,
+        spellings: &[BTreeMap<String, String>],
     ) -> Result<Vec<String>> {
-        let own = || self.claims.iter().filter(|(_, claims)| claims.iter().any(|claim| claim.parent.is_some()));
-        let texts = |number: usize| own().map(|(texts, _)| texts[number].as_str()).collect::<BTreeSet<_>>();
+        let others = |number: usize| spellings.get(number).into_iter().flat_map(BTreeMap::keys).map(String::as_str);
+        let texts = |number: usize| BTreeSet::from_iter(self.own_texts(number).into_iter().chain(others(number)));
         match properties.map(|(number, property)| (property, texts(number))).max_by_key(|(_, texts)| texts.len()) {
             Some((property, texts)) if !texts.is_empty() => {
                 let is_first = first_text(table, property).is_some_and(|first| texts.contains(first.as_str()));
@@ -250,6 +270,12 @@ impl<'a> Claims<'a> {
             }
             _ => Ok(Vec::new()),
         }
+    }
+
+    /// Returns the values that the parents have had in the column with this number in the foreign key.
+    fn own_texts(&self, number: usize) -> BTreeSet<&str> {
+        let own = self.claims.iter().filter(|(_, claims)| claims.iter().any(|claim| claim.parent.is_some()));
+        own.map(|(texts, _)| texts[number].as_str()).collect()
     }
 
     /// Returns a row's values in the order of the foreign key, if it has all of them.

@@ -17,6 +17,7 @@ use crate::tracking::untracked;
 use crate::view::table::ViewTable;
 use gundb_core::forget::{self, EVENTS_MAX, ForgetError, Log, Record, Target};
 use gundb_core::sync::filter::is_permanent;
+use gundb_core::tracked::is_named_like_reference;
 use gundb_core::{Event, StreamId};
 use pgrx::pg_sys::Oid;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -69,6 +70,10 @@ pub struct Reach {
     pub reparented: Reparented,
     /// True if the items are the past of a row in one scope, which it has left.
     pub is_limited: bool,
+    /// Tables and keys whose orders also cover earlier rows that have nothing to do with the key.
+    pub reused: BTreeSet<(String, String)>,
+    /// Histories of dropped tables in which a column has the key as its value.
+    pub dropped: Vec<String>,
     /// Keys that the rows with the key have had before, and no other rows.
     former_keys: Vec<String>,
     /// Table and key, or table and identity, of the rows that were found.
@@ -139,6 +144,9 @@ impl Reach {
                     reach.add_key(&log, stream, &former)?;
                 }
             }
+        }
+        if !tables.is_empty() {
+            reach.dropped = dropped_with(key, &tables)?;
         }
         let found = &reach.found;
         reach
@@ -300,7 +308,7 @@ impl Reach {
         &mut self,
         log: &Database,
         tracked: &Tracked,
-        FormerChild { part, lives, owns_key }: FormerChild,
+        FormerChild { part, lives, owns_key, has_others }: FormerChild,
         foreign_key: Option<&str>,
     ) -> Result<Vec<Parent>> {
         let (stream, table, mut added) = (stream_table(part.stream_name())?, tracked.table, Vec::new());
@@ -312,6 +320,9 @@ impl Reach {
             // The row may have gone to another scope with another parent.
             let is_only_here = || places_of(log, tracked, &whole_key).map(|places| places.len() == 1);
             if owns_key && is_only_here()? || self.found.contains(&(table.to_u32(), whole_key.clone())) {
+                if has_others {
+                    self.reused.insert((catalog::quoted_table(table)?, part.shown(&key).to_owned()));
+                }
                 return self.add_row(log, tracked, &whole_key, None, foreign_key).map(Vec::from_iter);
             }
             let events = keys_and_ids(reader.with_former(life)?.iter().flat_map(|life| life.events()));
@@ -361,6 +372,29 @@ impl Reach {
         self.items.push(item);
         Ok(())
     }
+}
+
+/// Returns the caller's histories of dropped tables that have a value. Their foreign keys are gone with the tables.
+/// A number may be anything, so it counts only in a column that is named like a reference, or after one of `parents`.
+fn dropped_with(value: &str, parents: &[&Tracked]) -> Result<Vec<String>> {
+    let names = parents.iter().map(|one| Ok(catalog::qualified_name(one.table)?.table)).collect::<Result<Vec<_>>>()?;
+    let may_refer = |property: &String| {
+        value.parse::<i64>().is_err()
+            || is_named_like_reference(property) && !property.eq_ignore_ascii_case("id")
+            || names.iter().any(|name| property.contains(name.strip_suffix('s').unwrap_or(name)))
+    };
+    let (streams, tracked, mut found) = (catalog::streams()?, catalog::tracked_tables()?, Vec::new());
+    for history in catalog::declared_histories()?.into_iter().filter(|history| history.was_own) {
+        if tracked.iter().all(|(_, stream)| *stream != history.stream)
+            && let Some(stream) = streams.iter().find(|stream| stream.name == history.stream)
+            && catalog::may_own(stream.table)?
+            && untracked::table_of_stream(&stream.name)?.is_none()
+            && catalog::properties_with(stream.table, value)?.iter().any(may_refer)
+        {
+            found.push(history.stream);
+        }
+    }
+    Ok(found)
 }
 
 pub fn stream_table(name: &str) -> Result<StreamTable> {

@@ -15,6 +15,7 @@ use crate::pg::boundary::{notice, warn_client, warning_with_hint};
 use crate::pg::call::{Call, ret};
 use crate::pg::{datum, random, spi};
 use crate::replication::keyring;
+use crate::view::table::ViewTable;
 use crate::{sql_function, tracking, view};
 use gundb_core::forget::{self, Decision, ForgetError, Forgotten, Keep, Log, Orders, Request, Target};
 use gundb_core::quantity;
@@ -52,7 +53,47 @@ impl Giver {
         if let Target::Key(key) = target {
             tracking::forget::lock_row(name, key, !self.log.events_of_key(*stream, key, 1)?.is_empty())?;
         }
+        if let Target::Ids(ids) = target {
+            self.warn_of_deletes(ids, &keep)?;
+        }
         self.orders.give(&mut self.log, target, &keep, id)
+    }
+
+    /// Warns of each view in which a row comes back, because its delete is forgotten without its other events.
+    fn warn_of_deletes(&self, ids: &BTreeSet<Uuid>, keep: &Keep) -> Result<()> {
+        let mut views = ViewTable::of_stream(&self.table.name)?;
+        views.retain(|one| !one.view.deletes.is_empty() && !keep.spares(&one.view));
+        let events = if views.is_empty() { Vec::new() } else { self.log.events_of_ids(self.table.stream, ids)? };
+        for ViewTable { relation, view, .. } in &views {
+            for delete in events.iter().filter(|event| view.deletes.contains(&event.kind)) {
+                let of_key = |key| self.log.events_of_key(self.table.stream, key, ids.len() + 1);
+                let others =
+                    delete.key.as_deref().filter(|_| view.key.event_key().is_some()).map(of_key).transpose()?;
+                if others.is_none_or(|others| others.iter().any(|other| !ids.contains(&other.id))) {
+                    warning_with_hint(
+                        format!("a deleted row may come back in view {}", catalog::quoted_table(*relation)?),
+                        "The order covers its delete event. Forget the row's other events too, or delete it again.",
+                    )?;
+                    break;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    pub fn warn_of_added_columns(&self) -> Result<()> {
+        let columns = catalog::added_columns(self.table.table)?;
+        if columns.is_empty() {
+            return Ok(());
+        }
+        warning_with_hint(
+            format!(
+                "added columns of {} keep their values: {}",
+                catalog::quoted_table(self.table.table)?,
+                columns.join(", ")
+            ),
+            "If they hold personal data, replace them by generated columns at each site. Those follow the events.",
+        )
     }
 
     pub fn warn_of_refusal(&self) -> Result<()> {
@@ -129,6 +170,7 @@ sql_function! {
             }
             forgotten.notices().try_for_each(notice)?;
             giver.warn_of_refusal()?;
+            giver.warn_of_added_columns()?;
             events += forgotten.events;
             givers.push((giver, target));
         }
