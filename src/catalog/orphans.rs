@@ -48,7 +48,7 @@ pub fn links_of(table: Oid) -> Result<Vec<Link>> {
 /// The size of a table with its partitions, in pages.
 pub struct Pages {
     pub total: u64,
-    /// Of the largest partition.
+    /// Pages of the largest partition.
     pub longest: u64,
 }
 

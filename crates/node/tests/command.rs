@@ -312,7 +312,7 @@ fn long_work_draws_a_bar_at_a_terminal_and_nowhere_else() {
     assert!(has_bar(&shown) && shown.contains("appending"), "{shown:?}");
     // The bar is gone before the result is printed.
     assert!(shown.trim_end().ends_with("32000 events appended, 0 already stored"), "{shown:?}");
-    let sum = r#"{"n": {"fold": "sum", "value": "n"}, "all": {"fold": "set", "value": "n"}}"#;
+    let sum = r#"{"n": {"fold": "sum", "value": "n"}, "top": {"fold": "max", "value": "n"}}"#;
     assert!(at_a_terminal(&store, &["view", "create", "v", "s", sum]).contains("building"));
     // There is no bar with `--json`, or if the output is not a terminal.
     let shown = at_a_terminal(&store, &["--json", "view", "rebuild", "v"]);

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Unindexed {
     pub key: String,
     place: ItemPointerData,
-    /// As in [`row::Wanted`].
+    /// The meaning is that of [`row::Wanted`].
     pub apart: Option<SiteId>,
 }
 
