@@ -9,7 +9,9 @@ use crate::peers::courier_store::{CourierStore, LocalCourierStore, scope};
 use crate::peers::findings::FindingsWatch;
 use crate::peers::import_result::{ImportError, ImportResult};
 use crate::peers::in_flight::{InFlight, content};
-use gundb_core::bundle::{Bundle, Frame, Kind, WireLimits, decode_bundle, decode_hello, encode_hello, sealed_file};
+use gundb_core::bundle::{
+    Bundle, Frame, Kind, WireError, WireLimits, decode_bundle, decode_hello, encode_hello, sealed_file,
+};
 use gundb_core::forget::DAY_MS;
 use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::{Accept, Hello, Mismatch};
@@ -46,6 +48,8 @@ pub struct CourierSync {
     useless: HashMap<Parcel, String>,
     /// The last of those that was an intact, sealed hello.
     refused_hello: Option<Parcel>,
+    /// Useless parcels that are truncated or garbled.
+    damaged: HashSet<Parcel>,
     /// Parcels from the peer that the store buffers until their dependencies are held, with the clocks that they cover.
     kept: HashMap<Parcel, Clock>,
     /// Clock of this site when the store's buffered bundles were last tried.
@@ -87,6 +91,8 @@ pub struct Round {
     pub useless: Vec<String>,
     /// True if one of them is the peer's hello, which is intact.
     pub is_hello_refused: bool,
+    /// True if one of them is damaged, and this site may lack its events.
+    pub has_damage: bool,
     /// Signs that the two sites know each other by wrong names.
     pub wrong_name: Option<String>,
     /// Reason why events are withheld from the peer, if any are.
@@ -143,6 +149,7 @@ impl CourierSync {
             stored_hello_ms: 0,
             useless: HashMap::new(),
             refused_hello: None,
+            damaged: HashSet::new(),
             kept: HashMap::new(),
             opened_at: Clock::new(),
             in_flight: InFlight::default(),
@@ -234,7 +241,20 @@ impl CourierSync {
         round.useless.sort();
         round.is_hello_refused = self.refused_hello.as_ref().is_some_and(|hello| self.useless.contains_key(hello));
         round.synced &= !round.is_hello_refused;
+        self.damaged.retain(|parcel| self.useless.contains_key(parcel));
+        round.has_damage = !self.damaged.is_empty() && self.lacks_events(store, &mine)?;
         Ok(round)
+    }
+
+    /// Returns false if the peer's hello shows that this site holds all that the peer sends.
+    fn lacks_events(&self, store: &dyn CourierStore, mine: &Hello) -> Result<bool, StoreError> {
+        let Some(theirs) = self.peer_hello.last() else { return Ok(true) };
+        let names = store.known_streams()?;
+        let scope = scope(theirs, Some(mine));
+        Ok(theirs.clock.difference(&store.clock()?).iter().any(|dot| {
+            let lane = LaneKey { site: dot.site, stream: dot.stream, lane: dot.lane };
+            names.get(&dot.stream).is_none_or(|name| scope.ships(name, &lane))
+        }))
     }
 
     /// Finds out how parcels go to the peer. If that has changed, forgets what was concluded from the earlier keys.
@@ -243,7 +263,7 @@ impl CourierSync {
         let now = addressing.as_ref().cloned().unwrap_or_default();
         if std::mem::replace(&mut self.addressing, now) != self.addressing {
             (self.in_flight, self.sent, self.said) = (InFlight::default(), None, None);
-            self.useless.clear();
+            self.useless.retain(|parcel, _| self.damaged.contains(parcel));
         }
         Ok(addressing.map(drop)?)
     }
@@ -303,6 +323,9 @@ impl CourierSync {
                     self.useless.insert(parcel.clone(), format!("{}: {why}", parcel.name));
                     if is_hello(&bytes) && sealed_file(&bytes, &self.limits).is_ok() {
                         self.refused_hello = Some(parcel.clone());
+                    }
+                    if is_damaged(&bytes, &self.limits) {
+                        self.damaged.insert(parcel.clone());
                     }
                     // An incomplete parcel that its sender cannot see will never be completed.
                     if !self.courier.keeps() {
@@ -590,6 +613,13 @@ fn newcomer(mine: &Hello) -> Hello {
 fn says_more(mine: &Hello, said: &Hello) -> bool {
     let timeless = |hello: &Hello| Hello { now_ms: 0, ..hello.clone() };
     timeless(mine) != timeless(said) || mine.now_ms.abs_diff(said.now_ms) >= DAY_MS
+}
+
+/// Returns true if a parcel is no whole frame, or has a wrong checksum.
+fn is_damaged(bytes: &[u8], limits: &WireLimits) -> bool {
+    let errors =
+        [sealed_file(bytes, limits).err(), decode_bundle(bytes, limits).err(), decode_hello(bytes, limits).err()];
+    Frame::read(bytes).is_err() || errors.iter().any(|error| matches!(error, Some(WireError::Checksum)))
 }
 
 /// Returns a name that sorts by bundle number.

@@ -230,6 +230,7 @@ pub(super) fn carried(
             unconfirmed: round.unconfirmed,
             useless: round.useless,
             is_hello_refused: round.is_hello_refused,
+            has_damage: round.has_damage,
             wrong_name: round.wrong_name,
             withheld: round.withheld,
             awaits_joining: round.awaits_joining,
@@ -242,7 +243,7 @@ pub(super) fn carried(
             break;
         }
     }
-    let is_done = all.stopped.is_none() && all.withheld.is_none() && !all.is_hello_refused;
+    let is_done = all.stopped.is_none() && all.withheld.is_none() && !all.is_hello_refused && !all.has_damage;
     let mut said = format!(
         "received {}; wrote {} ({} kB); {} not confirmed yet",
         quantity(all.counts.new, "new event"),
@@ -268,6 +269,9 @@ pub(super) fn carried(
     }
     if all.is_hello_refused {
         said.push_str(HELLO_REFUSED);
+    }
+    if all.has_damage {
+        said.push_str(&format!(". Events are missing. The next gundb sync at {peer} replaces a damaged file"));
     }
     let waits = all.wrong_name.as_deref().or(all.withheld.as_deref()).or(all.awaits_joining.then_some(AWAITS_JOINING));
     if let Some(waits) = waits {

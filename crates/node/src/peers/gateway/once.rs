@@ -106,20 +106,20 @@ fn courier(database: &Database, gateway: &Gateway, session: &Session, peer: &Ser
     let (name, caller) = (peer.name.clone(), Arc::clone(&session.caller));
     let store = DatabaseCourierStore { peer: name, caller, network, limits };
     let (mut bytes_sent, mut bytes_received, mut is_synced) = (0, 0, false);
-    let mut is_hello_refused = false;
+    let mut has_unreadable = false;
     let outcome = carried(&peer.name, peer.url.starts_with("file:"), || {
         let made = courier_sync.round_at(&store, now_ms());
         if let Ok(round) = &made {
             bytes_sent += round.put_bytes;
             bytes_received += round.taken_bytes;
             is_synced = round.synced;
-            is_hello_refused = round.is_hello_refused;
+            has_unreadable = round.is_hello_refused || round.has_damage;
         }
         made
     });
     let note = PeerStatusUpdate {
         // Health takes a waiting stick for one that is on its way.
-        state: Some(if outcome.is_done || is_hello_refused { "connected" } else { "waiting" }),
+        state: Some(if outcome.is_done || has_unreadable { "connected" } else { "waiting" }),
         error: (!outcome.is_done).then(|| outcome.said.clone()),
         is_synced,
         bytes_sent,
