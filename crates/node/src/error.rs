@@ -51,6 +51,8 @@ pub struct Error {
     pub hint: Option<String>,
     /// SQLSTATE, if the error comes from PostgreSQL.
     pub sqlstate: Option<String>,
+    /// PostgreSQL's CONTEXT, if the error is in SQL that the user wrote.
+    pub context: Option<Box<str>>,
     /// Index of the event at fault, if several were given.
     pub event: Option<usize>,
     /// Exact reason, if a program may want to handle it separately.
@@ -72,7 +74,7 @@ pub enum Reason {
 
 impl Error {
     pub fn new(kind: Kind, message: impl Into<String>) -> Error {
-        Error { kind, message: message.into(), hint: None, sqlstate: None, event: None, reason: None }
+        Error { kind, message: message.into(), hint: None, sqlstate: None, context: None, event: None, reason: None }
     }
 
     /// Adds a hint.

@@ -271,15 +271,19 @@ fn run(context: &mut Context, command: Command) -> Result<()> {
 
 fn complain(error: &Error, json: bool) {
     let text = if json {
-        let document = serde_json::json!({
+        let mut document = serde_json::json!({
             "error": error.message, "hint": error.hint, "kind": format!("{:?}", error.kind).to_lowercase(), "code": error.kind as u8,
             "sqlstate": error.sqlstate,
         });
+        if let Some(context) = error.context.as_deref() {
+            document["context"] = context.into();
+        }
         document.to_string()
     } else {
         let state = error.sqlstate.as_ref().map(|state| format!(" (SQLSTATE {state})")).unwrap_or_default();
         let hint = error.hint.as_ref().map(|hint| format!("\nhint: {hint}")).unwrap_or_default();
-        format!("gundb: {}{state}{hint}", error.message)
+        let context = error.context.as_ref().map(|context| format!("\ncontext: {context}")).unwrap_or_default();
+        format!("gundb: {}{state}{context}{hint}", error.message)
     };
     // Ignore errors: there is no other place to report them.
     let _ = writeln!(std::io::stderr(), "{text}");

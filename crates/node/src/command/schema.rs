@@ -53,12 +53,14 @@ impl Schema {
                 let script = text_of(&file)?;
                 let replaced = replaces.map(|step| step.to_string());
                 let values = [Value::Text(&script), Value::Maybe(replaced.as_deref())];
-                let step: u32 = connection.transaction(|| {
+                connection.reports_context.set(true);
+                let step = connection.transaction(|| {
                     // The script means what it would in psql.
                     connection.run("SET LOCAL TimeZone TO DEFAULT; SET LOCAL DateStyle TO DEFAULT")?;
                     connection.value("SELECT gundb.migrate($1, $2::int)::text", &values)
-                })?;
+                });
                 connection.warnings().iter().for_each(|warning| context.warn(warning));
+                let step: u32 = step?;
                 let done = if replaces.is_some() { "is replaced" } else { "has run here" };
                 context.out.tell(
                     json!({ "step": step }),
@@ -76,7 +78,7 @@ impl Schema {
 
 /// Publishes a dump, and prints its warnings. Returns false if the last dump is the same.
 pub(super) fn publish(context: &Context, connection: &Connection, skip: &[String]) -> Result<bool> {
-    let is_new = dump::publish(connection, context.url().unwrap_or_default(), skip)?;
+    let is_new = dump::publish(connection, skip, |warning| context.warn(warning))?;
     connection.warnings().iter().for_each(|warning| context.warn(warning));
     Ok(is_new)
 }

@@ -10,10 +10,12 @@ use std::time::Duration;
 
 use futures_util::future::join;
 use futures_util::{FutureExt, StreamExt};
+use gundb_transport::fault::Fault;
 use gundb_transport::postgres::link::{Connected, SPELLING};
 use gundb_transport::postgres::{Target, UrlError};
 use tokio::runtime::Runtime;
 use tokio_postgres::SimpleQueryMessage;
+use tokio_postgres::error::DbError;
 use tokio_postgres::types::{ToSql, Type};
 
 use crate::error::{Error, Kind, Result};
@@ -23,10 +25,13 @@ use crate::site::postgres::fault;
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
 pub struct Connection {
+    /// The URL, with only the host that has answered.
     target: Target,
     runtime: Runtime,
     connected: Connected,
     pub limits: Cell<Limits>,
+    /// True if errors get the server's CONTEXT, which helps only with SQL that the user wrote.
+    pub reports_context: Cell<bool>,
     /// True between [`Connection::begin`] and the end of that transaction.
     is_in_transaction: Cell<bool>,
 }
@@ -72,8 +77,19 @@ impl Connection {
             role.clone_into(&mut target.user);
         }
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        let connected = runtime.block_on(Connected::dial(&target)).map_err(fault::of_dialling)?;
-        Ok(Connection { target, runtime, connected, limits: Cell::default(), is_in_transaction: Cell::new(false) })
+        let (target, connected) = runtime.block_on(dial_first(target)).map_err(fault::of_dialling)?;
+        Ok(Connection {
+            target,
+            runtime,
+            connected,
+            limits: Cell::default(),
+            reports_context: Cell::new(false),
+            is_in_transaction: Cell::new(false),
+        })
+    }
+
+    pub fn target(&self) -> &Target {
+        &self.target
     }
 
     pub fn database(&self) -> &str {
@@ -121,14 +137,14 @@ impl Connection {
     /// Runs a statement without parameters or result, and without settings of its own.
     pub fn run(&self, statement: &str) -> Result<()> {
         let ran = self.runtime.block_on(self.connected.client.batch_execute(statement));
-        ran.map_err(|error| fault::of_statement(error, &self.target))
+        ran.map_err(|error| self.failure(error))
     }
 
     /// Runs statements without parameters. Returns the first value that they select.
     pub fn script(&self, statements: &str) -> Result<Option<String>> {
         let ran =
             self.runtime.block_on(self.connected.client.simple_query(&self.marked(&(self.settings() + statements))));
-        let value = ran.map_err(|error| fault::of_statement(error, &self.target))?.into_iter().find_map(|message| {
+        let value = ran.map_err(|error| self.failure(error))?.into_iter().find_map(|message| {
             let SimpleQueryMessage::Row(row) = message else { return None };
             row.try_get(0).ok()?.map(str::to_owned)
         });
@@ -165,7 +181,7 @@ impl Connection {
 
     /// Runs a statement, in a transaction of its own unless one is open. Returns the number of its rows.
     fn query(&self, statement: &str, values: &[Value<'_>], found: &mut dyn FnMut(Record) -> Result<()>) -> Result<u64> {
-        let failed = |error| fault::of_statement(error, &self.target);
+        let failed = |error| self.failure(error);
         let client = &self.connected.client;
         let is_alone = !self.is_in_transaction.get();
         let if_alone = async |statements: &str| if is_alone { client.batch_execute(statements).await } else { Ok(()) };
@@ -186,6 +202,11 @@ impl Connection {
         }
         committed_at_once.unwrap_or_else(|| self.runtime.block_on(committed)).map_err(failed)?;
         Ok(rows.rows_affected().unwrap_or_default())
+    }
+
+    fn failure(&self, error: tokio_postgres::Error) -> Error {
+        let context = error.as_db_error().and_then(DbError::where_).filter(|_| self.reports_context.get());
+        Error { context: context.map(Box::from), ..fault::of_statement(error, &self.target) }
     }
 
     /// A follower guards a superuser's statements that it knows as the program's: by the session's name, or this mark.
@@ -233,6 +254,19 @@ impl Connection {
         drop(client);
         let _ = self.runtime.block_on(async { tokio::time::timeout(Duration::from_millis(100), connection).await });
     }
+}
+
+/// Connects to the first host that answers. Returns the target with only that host, or the first host's fault.
+async fn dial_first(target: Target) -> Result<(Target, Connected), Fault> {
+    let mut first_fault = None;
+    for host in &target.hosts {
+        let single = Target { hosts: vec![host.clone()], ..target.clone() };
+        match Connected::dial(&single).await {
+            Ok(connected) => return Ok((single, connected)),
+            Err(fault) => first_fault = first_fault.or(Some(fault)),
+        }
+    }
+    Err(first_fault.unwrap_or(Fault::Host { host: String::new(), why: "the URL has no host".to_owned() }))
 }
 
 impl Value<'_> {
