@@ -6,6 +6,7 @@ mod browser;
 mod console;
 mod console_warnings;
 mod delivery;
+mod dumps;
 mod files;
 mod following;
 mod gaining;
