@@ -36,6 +36,18 @@ COMMENT ON FUNCTION gundb.publish_schema(text, integer) IS
     'Sends the SQL that creates the schema to sites without tables, for gundb invite --schema. Returns false if the '
     'last dump is the same. step: the last step before the dump began; error 40001 if there is a later one.';
 
+CREATE FUNCTION gundb.accept_schema() RETURNS void
+    LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_accept_schema';
+COMMENT ON FUNCTION gundb.accept_schema() IS
+    'Ends the present warnings about the schema of this site. At the author those are changes without a step, and '
+    'writes to tables that a step has removed. At a follower they are its differences from the author. Error 42501 '
+    'unless you own all tracked tables.';
+
+CREATE FUNCTION gundb.pass_over() RETURNS trigger
+    LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_pass_over';
+COMMENT ON FUNCTION gundb.pass_over() IS
+    'The trigger by which a follower''s script leaves later rows alone. It exists only while a step runs.';
+
 CREATE FUNCTION gundb.schema_states()
     RETURNS TABLE (site text, is_local boolean, follows text, step integer, state text, problem text, as_of timestamptz)
     LANGUAGE c VOLATILE PARALLEL UNSAFE ROWS 10 AS 'MODULE_PATHNAME', 'gundb_schema_states';

@@ -50,6 +50,10 @@ COMMENT ON TABLE gundb.staged IS
     'a bundle are in gundb.inbox. To read it, query gundb.pending.';
 -- Transactions that may be due. Those behind them need no check.
 CREATE INDEX staged_due ON gundb.staged (kind) WHERE kind <> 'behind';
+CREATE INDEX staged_order ON gundb.staged (greatest);
+CREATE INDEX staged_steps ON gundb.staged (greatest) WHERE document->'events' @> '[{"type": "StepMade"}]';
+CREATE INDEX staged_against_steps ON gundb.staged (greatest)
+    WHERE document->'events' @> '[{"type": "StepReplaced"}]' OR document->'events' @> '[{"type": "SiteRevoked"}]';
 SELECT pg_catalog.pg_extension_config_dump('gundb.staged', '');
 
 CREATE TABLE gundb.refused (

@@ -34,4 +34,11 @@ UPDATE gundb.losses_watched SET held = gundb.site_clock();
 -- The worker looks through the histories of tables once, for what the last version has lost.
 DELETE FROM gundb.contested_search WHERE view = 0;
 
+-- include 540-migrations.sql accept_schema
+-- include 540-migrations.sql pass_over
+CREATE INDEX staged_order ON gundb.staged (greatest);
+CREATE INDEX staged_steps ON gundb.staged (greatest) WHERE document->'events' @> '[{"type": "StepMade"}]';
+CREATE INDEX staged_against_steps ON gundb.staged (greatest)
+    WHERE document->'events' @> '[{"type": "StepReplaced"}]' OR document->'events' @> '[{"type": "SiteRevoked"}]';
+
 -- include 995-privileges.sql

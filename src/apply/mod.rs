@@ -46,7 +46,7 @@ mod waiting;
 pub use chunked::ChunkedTransaction;
 pub use part::{Part, limits};
 pub use replica_mode::{in_replica_mode, is_replicated_write};
-pub use retries::{retry, retry_due};
+pub use retries::{retry, retry_after_step, retry_due};
 pub use staged_json::write as as_json;
 pub use waiting::{each_waiting, waiting_clock};
 
@@ -116,6 +116,11 @@ enum Group {
 /// Applies a delivery, and retries the waiting transactions of its sites and of `waiting_of`. Returns the verdict on
 /// each transaction in the delivery.
 pub fn apply(delivery: Delivery, waiting_of: &BTreeSet<SiteId>) -> Result<Vec<Verdict>> {
+    apply_until(delivery, waiting_of, None)
+}
+
+/// Like [`apply`]. With a stamp, it knows only of the transactions that wait up to it, so the delivery must be empty.
+fn apply_until(delivery: Delivery, waiting_of: &BTreeSet<SiteId>, until: Option<Hlc>) -> Result<Vec<Verdict>> {
     let mut sites = waiting_of.clone();
     sites.extend(delivery.transactions.iter().map(|incoming| incoming.transaction.id.site));
     sites.extend(delivery.chunked.iter().map(|chunked| chunked.id.site));
@@ -127,8 +132,12 @@ pub fn apply(delivery: Delivery, waiting_of: &BTreeSet<SiteId>) -> Result<Vec<Ve
     advisory::lock_origins(sites.iter().copied())?;
     let may_wait = database.deferred(DeferredWork::StagedTransactions).may_exist();
     let is_retry = delivery.transactions.is_empty() && delivery.chunked.is_none();
-    let mut groups = if may_wait { waiting(&sites)? } else { Vec::new() };
-    let waiting = if may_wait { waiting_of_others(&sites)? } else { BlockedTransactions::default() };
+    let (own, others) = match until {
+        _ if !may_wait => Default::default(),
+        Some(stamp) => catalog::staged_until(stamp)?.into_iter().partition(|one| sites.contains(&one.id.site)),
+        None => (catalog::staged(&sites)?, catalog::staged_of_others(&sites)?),
+    };
+    let (mut groups, waiting) = (waiting(own)?, blocked(others)?);
     transaction::with(|t| t.is_push &= groups.is_empty());
     if !delivery.transactions.is_empty() {
         groups.push((Group::Batch(Batch { all: delivery.transactions, waited: None }), delivery.is_trusted));
@@ -169,11 +178,11 @@ fn wait_for_refusing_tables(sites: &BTreeSet<SiteId>) -> Result<()> {
     Ok(())
 }
 
-/// Returns the waiting transactions of these sites. One that its table has refused is a group of its own, so that the
+/// Groups waiting transactions. One that its table has refused is a group of its own, so that the
 /// table's next refusal does not undo the transactions behind it. Each group has its [`Delivery::is_trusted`].
-fn waiting(sites: &BTreeSet<SiteId>) -> Result<Vec<(Group, Option<bool>)>> {
+fn waiting(all: Vec<catalog::Staged>) -> Result<Vec<(Group, Option<bool>)>> {
     let (mut groups, mut is_open) = (Vec::new(), false);
-    for staged in catalog::staged(sites)? {
+    for staged in all {
         let is_trusted = staged.is_trusted;
         let transaction = match staged_json::read(&staged.document)? {
             StagedTransaction::Whole(transaction) => transaction,
@@ -199,10 +208,9 @@ fn waiting(sites: &BTreeSet<SiteId>) -> Result<Vec<(Group, Option<bool>)>> {
     Ok(groups)
 }
 
-/// Returns the waiting transactions of all other sites.
-fn waiting_of_others(sites: &BTreeSet<SiteId>) -> Result<BlockedTransactions> {
+fn blocked(all: Vec<catalog::Staged>) -> Result<BlockedTransactions> {
     let mut waiting = BlockedTransactions::default();
-    for staged in catalog::staged_of_others(sites)? {
+    for staged in all {
         waiting.add(&staged.id, staged_json::read(&staged.document)?.firsts());
     }
     Ok(waiting)

@@ -1,5 +1,6 @@
 //! The events of the stream `gundb_schema`, and the reports of sites about them.
 
+use crate::catalog::staged::by_index;
 use crate::catalog::tracked_schemas::select;
 use crate::catalog::{self, QualifiedName, StreamKind};
 use crate::error::{Error, Result, state};
@@ -7,7 +8,7 @@ use crate::pg::spi::{self, Mode, Row, arg, as_owner, as_table_owner};
 use gundb_core::forget::HASH;
 use gundb_core::migration::SCHEMA_REPORTED;
 use gundb_core::sync::filter::SCHEMA_STREAM;
-use gundb_core::{Clock, Hlc, SiteId, StreamId};
+use gundb_core::{Clock, Epoch, Hlc, SiteId, StreamId};
 use pgrx::pg_sys::Oid;
 use uuid::Uuid;
 
@@ -59,15 +60,53 @@ fn read<T>(columns: &str, condition: &str, texts: &[&str], of_row: impl Fn(Row) 
     );
     let held = format!("SELECT *, false AS is_waiting FROM ONLY {}", catalog::table_label(table)?);
     // In this order, an event that is stored meanwhile is not missed.
-    let mut found = as_owner(|| from(&waiting))?;
+    let mut found = by_index(|| from(&waiting))?;
     found.extend(as_table_owner(table, || from(&held))?);
     Ok(found)
 }
 
 /// Returns true if a revocation that names a site is among the events that wait.
 pub fn is_revocation_waiting(site: SiteId) -> Result<bool> {
-    let statement = format!("SELECT FROM {WAITING} WHERE e.type = 'SiteRevoked' AND strpos(e.data, $1) > 0 LIMIT 1");
-    Ok(!as_owner(|| select(&statement, &[arg::text(&site.to_string())], |_| Some(())))?.is_empty())
+    let statement = format!(
+        "SELECT FROM {WAITING}
+          WHERE s.document->'events' @> '[{{\"type\": \"SiteRevoked\"}}]' AND e.type = 'SiteRevoked' AND strpos(e.data, $1) > 0"
+    );
+    Ok(!by_index(|| select(&statement, &[arg::text(&site.to_string())], |_| Some(())))?.is_empty())
+}
+
+/// Returns the greatest stamp of the first waiting transaction that has a step.
+pub fn first_waiting_step() -> Result<Option<Hlc>> {
+    let statement = format!(
+        "SELECT greatest FROM gundb.staged WHERE document->'events' @> '[{{\"type\": \"{STEP_MADE}\"}}]' ORDER BY 1 LIMIT 1"
+    );
+    Ok(by_index(|| select(&statement, &[], |row| row.hlc(1)))?.pop())
+}
+
+/// Returns the stamp and the epoch of the first event of a site that has an entry.
+pub fn event_of_entry(id: Uuid, site: SiteId) -> Result<Option<(Hlc, Epoch)>> {
+    let Some(table) = schema_stream()? else { return Ok(None) };
+    let label = catalog::table_label(table)?;
+    let statement =
+        format!("SELECT hlc, lane, epoch FROM ONLY {label} WHERE id = $1 AND site = $2 ORDER BY hlc LIMIT 1");
+    let event =
+        |row: Row| Some((row.hlc(1)?, Epoch { site, run: row.lane(2)?.run(), number: row.int8(3)?.unsigned_abs() }));
+    let args = [arg::uuid(id.as_bytes()), arg::uuid(site.0.as_bytes())];
+    Ok(as_table_owner(table, || select(&statement, &args, event))?.pop())
+}
+
+/// Returns the times at which sites first reported the step with this number, or a later one.
+pub fn first_reports_of(step: u32) -> Result<Vec<(SiteId, Hlc)>> {
+    let statement = "SELECT DISTINCT ON (site) site, hlc FROM gundb.definition
+                      WHERE key = $1 AND type = $2 AND data->'position'->'number' >= to_jsonb($3) ORDER BY site, hlc";
+    let args = [arg::text(SCHEMA_STREAM), arg::text(SCHEMA_REPORTED), arg::int8(step.into())];
+    as_owner(|| select(statement, &args, |row| Some((SiteId(Uuid::from_bytes(row.uuid(1)?)), row.hlc(2)?))))
+}
+
+/// Returns true if any site has reported on steps.
+pub fn has_schema_reports() -> Result<bool> {
+    let statement = "SELECT FROM gundb.definition WHERE key = $1 AND type = $2 LIMIT 1";
+    let any = |_| as_owner(|| select(statement, &[SCHEMA_STREAM, SCHEMA_REPORTED].map(arg::text), |_| Some(())));
+    Ok(!catalog::system_table()?.map_or(Ok(Vec::new()), any)?.is_empty())
 }
 
 /// Appends an entry. The stream's table is made like a history, which only the extension's owner may use.
@@ -107,4 +146,10 @@ pub fn schema_reports() -> Result<Vec<(SiteId, Hlc, String)>> {
 /// Returns the events that each peer is known to hold.
 pub fn clocks_of_peers() -> Result<Vec<Clock>> {
     catalog::read_unlogged(|| select("SELECT holds FROM gundb.peer_state", &[], |row| row.clock(1).ok()?))
+}
+
+/// Like [`clocks_of_peers`], for those that may bring this site its own events.
+pub fn clocks_of_trusted_peers() -> Result<Vec<Clock>> {
+    let statement = "SELECT s.holds FROM gundb.peer_state s JOIN gundb.peer p USING (name) WHERE p.accept = 'any'";
+    catalog::read_unlogged(|| select(statement, &[], |row| row.clock(1).ok()?))
 }

@@ -21,12 +21,18 @@ pub fn shaped_tables() -> Result<Vec<ShapedTable>> {
                       FROM pg_attribute a WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped AND a.attname <> 'gundb_scope'
                      UNION ALL
                     SELECT 'constraint ' || k.conname FROM pg_constraint k
-                     WHERE k.conrelid = c.oid AND k.contype <> 'n' AND k.conparentid = 0 AND k.conname !~ '^gundb_scope_')
+                     WHERE k.conrelid = c.oid AND k.contype <> 'n' AND k.conparentid = 0 AND k.conname !~ '^gundb_scope_'),
+                concat((SELECT nullif(nspname, 'public') || '.' FROM pg_namespace WHERE oid = c.relnamespace), c.relname)
            FROM pg_class c WHERE {IS_PLAIN_TABLE} AND {IS_OF_APPLICATION}"
     );
     select(&statement, &[], |row| {
         let lines = row.text_array(3).filter(|lines| !lines.is_empty())?;
-        Some(ShapedTable { oid: row.oid(1)?, name: row.text(2)?, shape: lines.into_iter().collect() })
+        Some(ShapedTable {
+            oid: row.oid(1)?,
+            name: row.text(2)?,
+            stream: super::shortened(row.text(4)?),
+            shape: lines.into_iter().collect(),
+        })
     })
 }
 
@@ -48,8 +54,12 @@ pub struct RelationFacts {
     pub schema: String,
     pub name: String,
     pub is_sequence: bool,
-    /// True for a foreign table, or the index that a failed CREATE INDEX CONCURRENTLY has left.
-    pub is_only_here: bool,
+    pub is_foreign_table: bool,
+    /// True for an index that a failed statement with CONCURRENTLY has left.
+    pub is_invalid: bool,
+    pub is_tracked: bool,
+    /// Its name among the [objects](super::schema_objects).
+    pub object: String,
     /// True for the table of a stream or of a view, or an index on one.
     pub is_of_gundb: bool,
     pub is_populated: bool,
@@ -58,9 +68,13 @@ pub struct RelationFacts {
 pub fn relation_facts(relation: Oid) -> Result<Option<RelationFacts>> {
     let statement = "
         SELECT n.nspname::text, c.relname::text, c.relkind = 'S',
-               c.relkind = 'f' OR c.relkind = 'i' AND NOT i.indisvalid,
+               c.relkind = 'f',
                EXISTS (SELECT FROM pg_trigger t WHERE t.tgrelid = coalesce(i.indrelid, c.oid)
-                          AND t.tgfoid IN ('gundb.stamp'::regproc, 'gundb.guard_view'::regproc)), c.relispopulated
+                          AND t.tgfoid IN ('gundb.stamp'::regproc, 'gundb.guard_view'::regproc)), c.relispopulated,
+               c.relkind = 'i' AND NOT i.indisvalid,
+               EXISTS (SELECT FROM pg_trigger t WHERE t.tgrelid = c.oid AND t.tgfoid = 'gundb.track'::regproc),
+               concat(CASE WHEN (SELECT relkind FROM pg_class WHERE oid = coalesce(i.indrelid, c.oid)) IN ('v', 'm') THEN 'view ' ELSE 'table ' END,
+                      i.indrelid::regclass || E'\\tindex ', c.oid::regclass)
           FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace LEFT JOIN pg_index i ON i.indexrelid = c.oid
          WHERE c.oid = $1";
     let mut found = select(statement, &[arg::oid(relation)], |row| {
@@ -68,7 +82,10 @@ pub fn relation_facts(relation: Oid) -> Result<Option<RelationFacts>> {
             schema: row.text(1)?,
             name: row.text(2)?,
             is_sequence: row.bool(3)?,
-            is_only_here: row.bool(4)?,
+            is_foreign_table: row.bool(4)?,
+            is_invalid: row.bool(7)?,
+            is_tracked: row.bool(8)?,
+            object: row.text(9)?,
             is_of_gundb: row.bool(5)?,
             is_populated: row.bool(6)?,
         })

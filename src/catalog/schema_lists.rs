@@ -6,6 +6,7 @@ use crate::catalog::{is_tracked, quote_literal};
 use crate::error::Result;
 use crate::pg::guc::{GucGuard, ReplicaRole};
 use crate::pg::spi::{self, Mode, arg, as_table_owner};
+use gundb_core::migration::lists::{ListChange, as_list};
 use pgrx::pg_sys::Oid;
 use std::collections::BTreeMap;
 
@@ -39,21 +40,39 @@ pub fn migration_lists() -> Result<BTreeMap<String, String>> {
 
 /// Gives the lists that this site has these rows, with the caller's rights.
 pub fn replace_migration_lists(lists: &BTreeMap<String, String>) -> Result<()> {
+    lists.iter().try_for_each(|(name, rows)| write_list(name, "true", rows).map(drop))
+}
+
+/// Changes a list, if this site has it. Returns false if it then has another number of rows than the author's.
+pub fn change_migration_list(name: &str, change: &ListChange) -> Result<bool> {
+    let removed = quote_literal(&as_list(&change.removed));
+    let count = write_list(
+        name,
+        &format!("to_jsonb(t.*) IN (SELECT jsonb_array_elements({removed}))"),
+        &as_list(&change.added),
+    )?;
+    Ok(count.is_none_or(|count| count == change.count as i64))
+}
+
+/// Deletes the rows `t` that meet a condition, and inserts others. Returns the number of all rows afterwards.
+fn write_list(name: &str, condition: &str, rows: &str) -> Result<Option<i64>> {
     let sequences = "SELECT format('SELECT setval(%L, max(%I)) FROM %s', s, a.attname, $1)
                        FROM pg_attribute a, pg_get_serial_sequence($1, a.attname) s
                       WHERE a.attrelid = $1::regclass AND a.attnum > 0 AND NOT a.attisdropped AND s IS NOT NULL";
-    let mut statements = Vec::new();
-    for (name, rows) in lists {
-        for label in select("SELECT to_regclass($1)::text", &[arg::text(name)], |row| row.text(1))? {
-            statements.push(format!("DELETE FROM {label}"));
-            statements.push(format!(
-                "INSERT INTO {label} OVERRIDING SYSTEM VALUE SELECT * FROM jsonb_populate_recordset(NULL::{label}, {})",
-                quote_literal(rows)
-            ));
-            statements.extend(select(sequences, &[arg::text(&label)], |row| row.text(1))?);
-        }
-    }
+    let Some(label) = select("SELECT to_regclass($1)::text", &[arg::text(name)], |row| row.text(1))?.pop() else {
+        return Ok(None);
+    };
+    let rows = format!("jsonb_populate_recordset(NULL::{label}, {})", quote_literal(rows));
+    let mut statements = vec![
+        format!("DELETE FROM {label} t WHERE {condition}"),
+        format!("INSERT INTO {label} OVERRIDING SYSTEM VALUE SELECT * FROM {rows}"),
+    ];
+    statements.extend(select(sequences, &[arg::text(&label)], |row| row.text(1))?);
+    let _zone = GucGuard::new(c"TimeZone", c"UTC");
     // As for other rows that arrive: a foreign key may lead to a table that has yet to get its rows.
     let _replica = ReplicaRole::assume();
-    spi::connect(|spi| statements.iter().try_for_each(|statement| spi.run_once(statement, Mode::Write).map(drop)))
+    spi::connect(|spi| {
+        statements.iter().try_for_each(|statement| spi.run_once(statement, Mode::Write).map(drop))?;
+        Ok(spi.run_once(&format!("SELECT count(*) FROM {label}"), Mode::Write)?.first().and_then(|row| row.int8(1)))
+    })
 }

@@ -27,6 +27,10 @@ pub trait SchemaNote: Serialize + DeserializeOwned {
         text.map(|text| serde_json::from_str(&text).map_err(damaged)).transpose()
     }
 
+    fn exists() -> Result<bool> {
+        Ok(has_schema_notes()? && run("SELECT name FROM gundb.schema_note WHERE name = $1", &[Self::NAME])?.is_some())
+    }
+
     fn write(&self) -> Result<()> {
         let statement = "INSERT INTO gundb.schema_note VALUES ($1, $2::jsonb)
                          ON CONFLICT (name) DO UPDATE SET value = excluded.value RETURNING name";

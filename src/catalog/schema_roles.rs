@@ -1,9 +1,12 @@
 //! The roles that may make the steps of a schema, and run them.
 
+use crate::catalog::text_array_arg;
 use crate::catalog::tracked_schemas::select;
 use crate::error::Result;
+use crate::pg::roles_in_ddl::Revocation;
 use crate::pg::spi::{Row, arg};
 use pgrx::pg_sys::Oid;
+use std::collections::BTreeSet;
 
 /// The owners of the tracked tables, or without any the owner of the database. Anybody can give a table the trigger,
 /// but not a history.
@@ -16,6 +19,39 @@ const OWNERS: &str = "
 
 pub fn schema_owners() -> Result<Vec<String>> {
     select(&format!("SELECT pg_get_userbyid(oid)::text FROM ({OWNERS}) o ORDER BY 1"), &[], |row| row.text(1))
+}
+
+/// Returns the query for the oids of the roles that have the rights of all [`schema_owners`].
+pub(super) fn trusted_roles_query() -> String {
+    format!(
+        "SELECT r.oid FROM pg_roles r, (SELECT array_agg(oid) FROM ({OWNERS}) o) o (owners)
+          WHERE r.rolname = 'pg_database_owner' OR true = ALL (SELECT pg_has_role(r.oid, unnest(o.owners), 'USAGE'))"
+    )
+}
+
+pub fn trusted_roles() -> Result<Vec<String>> {
+    let statement = format!("SELECT pg_get_userbyid(oid)::text FROM ({}) r ORDER BY 1", trusted_roles_query());
+    select(&statement, &[], |row| row.text(1))
+}
+
+/// Returns all other roles.
+pub fn lesser_roles() -> Result<BTreeSet<String>> {
+    let statement = format!("SELECT rolname::text FROM pg_roles WHERE oid NOT IN ({})", trusted_roles_query());
+    Ok(select(&statement, &[], |row| row.text(1))?.into_iter().collect())
+}
+
+/// Returns false if an object of another role still has a privilege that a REVOKE was to take away.
+pub fn is_revoked(Revocation { objects, grantees, privileges }: &Revocation) -> Result<bool> {
+    let statement = "
+        SELECT FROM (SELECT relacl, relowner FROM pg_class WHERE oid = ANY ($1)
+                      UNION ALL SELECT nspacl, nspowner FROM pg_namespace WHERE oid = ANY ($1)
+                      UNION ALL SELECT coalesce(proacl, acldefault('f', proowner)), proowner FROM pg_proc WHERE oid = ANY ($1)
+                    ) o (acl, owner), aclexplode(nullif(o.acl, '{}')) a
+         WHERE NOT pg_has_role(o.owner, 'USAGE') AND (cardinality($3) = 0 OR lower(a.privilege_type) = ANY ($3))
+           AND CASE a.grantee WHEN 0 THEN 'public' ELSE pg_get_userbyid(a.grantee)::text END = ANY ($2)";
+    let objects = arg::array(pgrx::pg_sys::OIDOID, objects.iter().map(|object| Some((*object).into())));
+    let args = [objects, text_array_arg(Some(grantees)), text_array_arg(Some(privileges))];
+    Ok(select(statement, &args, |_| Some(()))?.is_empty())
 }
 
 /// Returns true if the caller has the rights of all [`schema_owners`].

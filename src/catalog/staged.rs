@@ -124,15 +124,26 @@ pub struct Staged {
 /// Returns the waiting transactions of these sites. They are sorted by stamp, which is also each lane's order within a
 /// run, and puts causes before their effects.
 pub fn staged(sites: &BTreeSet<SiteId>) -> Result<Vec<Staged>> {
-    read_staged("site = ANY ($1)", sites)
+    read_staged("site = ANY ($1)", uuids(sites.iter().map(|site| site.0.as_bytes())))
+}
+
+/// Like [`staged`], for all transactions up to a stamp.
+pub fn staged_until(stamp: Hlc) -> Result<Vec<Staged>> {
+    by_index(|| read_staged("greatest <= ($1)[1]", hlcs(std::iter::once(Some(stamp)))?))
+}
+
+/// Runs a query that finds few rows. Its plan is kept, and the table may have been empty when it was made.
+pub(super) fn by_index<T>(query: impl FnOnce() -> Result<T>) -> Result<T> {
+    let _index = crate::pg::guc::GucGuard::new(c"enable_seqscan", c"off");
+    as_owner(query)
 }
 
 /// Returns the waiting transactions of all other sites.
 pub fn staged_of_others(sites: &BTreeSet<SiteId>) -> Result<Vec<Staged>> {
-    read_staged("site <> ALL ($1)", sites)
+    read_staged("site <> ALL ($1)", uuids(sites.iter().map(|site| site.0.as_bytes())))
 }
 
-fn read_staged(which: &str, sites: &BTreeSet<SiteId>) -> Result<Vec<Staged>> {
+fn read_staged(which: &str, argument: spi::Arg) -> Result<Vec<Staged>> {
     let statement = format!(
         "SELECT site, run, xact, accepted, (document - 'trusted')::text, stream, until, dot, kind, reason, greatest,
                 (document->'trusted')::boolean
@@ -141,8 +152,7 @@ fn read_staged(which: &str, sites: &BTreeSet<SiteId>) -> Result<Vec<Staged>> {
     as_owner(|| {
         spi::with_latest_snapshot(|| {
             spi::connect(|spi| {
-                let sites = [uuids(sites.iter().map(|site| site.0.as_bytes()))];
-                let rows = spi.run(&statement, &sites, Mode::Read, 0)?;
+                let rows = spi.run(&statement, &[argument], Mode::Read, 0)?;
                 let staged = |row: Row| {
                     let (site, run) = (SiteId(Uuid::from_bytes(row.uuid(1)?)), Run::new(row.int8(2)? as u64)?);
                     let id = TransactionId { site, run, xact: row.hlc(3)? };
@@ -178,7 +188,7 @@ pub fn unstage(all: &[(TransactionId, Dot)]) -> Result<()> {
         hlcs(all.iter().map(|(id, _)| Some(id.xact)))?,
         dots(all.iter().map(|(_, dot)| dot))?,
     ];
-    as_owner(|| {
+    by_index(|| {
         spi::connect(|spi| {
             spi.run(
                 "DELETE FROM gundb.staged AS s USING unnest($1, $2, $3, $4) AS done (site, run, xact, dot)
@@ -242,7 +252,7 @@ pub struct StagedLeft {
 
 /// Returns whether any transactions wait, as of now.
 pub fn staged_left() -> Result<StagedLeft> {
-    as_owner(|| {
+    by_index(|| {
         spi::with_latest_snapshot(|| {
             spi::connect(|spi| {
                 let rows = spi.run(
@@ -262,16 +272,25 @@ pub fn staged_left() -> Result<StagedLeft> {
 /// Returns the reason why a transaction waits whose first event a clock covers, if there is one, as of now.
 pub fn why_staged(clock: &Clock) -> Result<Option<String>> {
     // With the clock in the statement, each row would decode it again.
-    let statement = "SELECT dot, reason FROM gundb.staged ORDER BY kind = 'behind', greatest";
-    let mut reason = None;
-    let look = |row: spi::Row| {
-        if reason.is_none() && row.dot(1).is_some_and(|dot| clock.covers(&dot)) {
-            reason = row.text(2);
+    let statements = [
+        "SELECT * FROM (SELECT dot, reason, greatest FROM gundb.staged WHERE kind <> 'behind' OFFSET 0) s ORDER BY greatest",
+        "SELECT dot, reason FROM gundb.staged ORDER BY greatest LIMIT 1",
+        "SELECT dot, reason FROM gundb.staged ORDER BY greatest",
+    ];
+    for statement in statements {
+        let mut reason = None;
+        let look = |row: spi::Row| {
+            if reason.is_none() && row.dot(1).is_some_and(|dot| clock.covers(&dot)) {
+                reason = row.text(2);
+            }
+            Ok(())
+        };
+        by_index(|| spi::with_latest_snapshot(|| spi::connect(|spi| spi.each_of(statement, &[], Mode::Read, look))))?;
+        if reason.is_some() {
+            return Ok(reason);
         }
-        Ok(())
-    };
-    as_owner(|| spi::with_latest_snapshot(|| spi::connect(|spi| spi.each_of(statement, &[], Mode::Read, look))))?;
-    Ok(reason)
+    }
+    Ok(None)
 }
 
 /// Returns the number of waiting transactions, as of now.
@@ -350,5 +369,5 @@ pub fn refusing_tables(sites: &BTreeSet<SiteId>) -> Result<Vec<pgrx::pg_sys::Oid
     let table = |row: spi::Row| {
         row.oid(2).filter(|_| row.uuid(1).is_some_and(|site| sites.contains(&SiteId(Uuid::from_bytes(site)))))
     };
-    as_owner(|| spi::connect(|spi| Ok(spi.run(statement, &[], Mode::Latest, 0)?.iter().filter_map(table).collect())))
+    by_index(|| spi::connect(|spi| Ok(spi.run(statement, &[], Mode::Latest, 0)?.iter().filter_map(table).collect())))
 }

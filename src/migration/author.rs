@@ -2,18 +2,19 @@
 //!
 //! Must hold: entries are appended under one lock, which lasts until the commit. So steps are numbered in commit order.
 
-use crate::catalog::{self, SchemaNote, SentLists};
+use crate::catalog::{self, SchemaNote, SchemaProgress};
 use crate::error::{Error, Result, state};
 use crate::migration::entries::Body;
 use crate::migration::plan::{Plan, starting_at};
 use crate::migration::role::{self, Role};
-use crate::migration::{script, status};
+use crate::migration::{account, lists, rehearsal, removal, script, status};
 use crate::pg::{boundary, partition, spi, wal};
 use crate::sql_function;
-use crate::state::step::{self, Draft, Part, Runner, ShapedTable};
+use crate::state::step::{self, Draft, Part, ShapedTable};
 use crate::state::transaction;
 use crate::tracking::partitions::hidden;
-use gundb_core::migration::{Entry, Kind, Next, TableChange, hash};
+use gundb_core::migration::objects::ObjectChanges;
+use gundb_core::migration::{Entry, Kind, Next, TableChange, ancestors};
 use pgrx::pg_sys::{Datum, Oid};
 use std::cell::RefCell;
 use std::collections::{BTreeMap, HashSet};
@@ -22,7 +23,7 @@ sql_function! {
     /// `migrate(script, replaces)`
     fn gundb_migrate(call) {
         let plan = lock_as_author("migrate")?;
-        let part = script::parse(call.required(call.text(0), "script")?)?;
+        let (mut part, lines) = script::parse(call.required(call.text(0), "script")?)?;
         if let Some(number) = call.int4(1) {
             return replace(&plan, number, part).map(|()| Datum::from(number));
         }
@@ -30,8 +31,8 @@ sql_function! {
             return Err(Error::new(state::INVALID_PARAMETER, "the script has no statement").into());
         }
         require_all_steps(&plan)?;
-        begin_step()?;
-        run_here(&part)?;
+        begin_step().and_then(|()| number_rows())?;
+        rehearsal::run(&mut part, &lines)?;
         add_to_step(part)?;
         Ok(Datum::from(plan.position().number + 1))
     }
@@ -60,44 +61,13 @@ pub fn require_all_steps(plan: &Plan) -> Result<()> {
         .into())
 }
 
-/// Runs a script, and tracks its new tables.
-fn run_here(part: &Part) -> Result<()> {
-    let old = HashSet::<Oid>::from_iter(catalog::shaped_tables()?.iter().map(|table| table.oid));
-    let mut written = HashSet::new();
-    let take_written = || transaction::with(|t| core::mem::take(&mut t.step.get_or_insert_default().written));
-    script::run(part, Runner::Author, |statement| {
-        script::execute(statement)?;
-        let is_once = statement.to_lowercase().contains("gundb.once");
-        written.extend(take_written().into_iter().filter(|_| !is_once));
-        Ok(())
-    })?;
-    let mut new = catalog::shaped_tables()?;
-    new.retain(|table| !old.contains(&table.oid));
-    for (schema, _) in Role::read()?.shared_schemas()?.into_iter().filter(|_| !new.is_empty()) {
-        for refusal in catalog::track_whole_schema(schema)? {
-            boundary::warning_with_hint(refusal, "gundb.track_schema() gives the fix.")?;
-        }
-    }
-    for table in new.iter().filter(|table| written.contains(&table.oid)) {
-        if catalog::is_tracked(table.oid)? {
-            return Err(Error::new(
-                state::FEATURE_NOT_SUPPORTED,
-                format!("cannot fill new table {} at each site", table.name),
-            )
-            .detail("The rows of this site travel as events, so each follower would add them once more.")
-            .hint("Wrap the statement in SELECT gundb.once('name', $sql$ ... $sql$);")
-            .into());
-        }
-    }
-    Ok(())
-}
-
 /// Appends a script that followers run in place of one of this site's steps.
 fn replace(plan: &Plan, number: i32, part: Part) -> Result<()> {
     let steps = || plan.entries.all.iter().filter(|entry| entry.head.kind == Kind::Step);
-    let leading_to = |position| steps().find(|step| step.position() == position);
     let has_number = |step: &&Entry| u32::try_from(number) == Ok(step.position().number);
-    let mut done = core::iter::successors(leading_to(plan.position()), |step| leading_to(step.head.after));
+    let mut done = ancestors(&plan.entries.all, plan.role.own, plan.position())
+        .into_iter()
+        .filter(|it| it.head.kind == Kind::Step);
     // A restored author may itself be unable to run its next step.
     let next = || steps().filter(has_number).find(|it| it.site == plan.role.own && it.head.after == plan.position());
     let step = done.find(has_number).or_else(next);
@@ -108,11 +78,20 @@ fn replace(plan: &Plan, number: i32, part: Part) -> Result<()> {
     plan.entries.append(kind, step.head.after, step.head.tables.clone(), &body).map(drop)
 }
 
-/// Notes the shapes of all tables before the first statement of a step.
+/// Notes the tables and all other objects before a statement of a step.
 pub fn begin_step() -> Result<()> {
     if transaction::with(|t| t.step.as_ref().is_none_or(|step| step.before.is_none())) {
-        let tables = catalog::shaped_tables()?;
-        transaction::with(|t| t.step.get_or_insert_default().before = Some(tables));
+        let before = removal::before()?;
+        transaction::with(|t| t.step.get_or_insert_default().before = Some(before));
+    }
+    account::begin(false)
+}
+
+/// Lets the events of this transaction's rows name its step.
+pub fn number_rows() -> Result<()> {
+    if transaction::with(|t| t.step.as_ref().is_none_or(|step| step.number.is_none())) {
+        let number = SchemaProgress::read()?.map_or(0, |progress| progress.position.number) + 1;
+        transaction::with(|t| t.step.get_or_insert_default().number = Some(number));
     }
     Ok(())
 }
@@ -124,22 +103,38 @@ pub fn add_to_step(part: Part) -> Result<()> {
         boundary::warning_with_hint(message, "Write them as constants.")?;
     }
     transaction::with(|t| t.step.get_or_insert_default().parts.push(part));
-    Ok(())
+    number_rows()
+}
+
+/// Finds out whether a transaction without DDL is a framework's migration of data, before its rows become events.
+pub fn before_rows() -> Result<()> {
+    let unknown = |step: &Draft| {
+        NO_LISTS.with_borrow(|known| Vec::from_iter(step.written.iter().copied().filter(|it| !known.contains(it))))
+    };
+    let tables = transaction::with(|t| t.step.as_deref().filter(|step| step.parts.is_empty()).map(unknown));
+    let Some(tables) = tables.filter(|tables| !tables.is_empty()) else { return Ok(()) };
+    spi::with_latest_snapshot(|| {
+        if catalog::find_extension()?.is_some() && catalog::has_schema_notes()? && has_written_list(&tables)? {
+            transaction::with(|t| t.step.get_or_insert_default().has_written_list = true);
+            number_rows()?;
+        }
+        Ok(())
+    })
 }
 
 /// Appends the transaction's step, after the events of its rows.
 pub fn before_commit() -> Result<()> {
-    let Some(draft) = transaction::with(|t| t.step.take()) else { return Ok(()) };
-    let unknown =
-        NO_LISTS.with_borrow(|known| Vec::from_iter(draft.written.iter().copied().filter(|it| !known.contains(it))));
-    if draft.parts.is_empty() && unknown.is_empty() {
+    let is_due = |draft: &Draft| !draft.parts.is_empty() || draft.has_written_list;
+    let Some(mut draft) = transaction::with(|t| t.step.take()).filter(|it| is_due(it) || it.segment.is_some()) else {
         return Ok(());
-    }
+    };
     spi::with_latest_snapshot(|| {
-        let is_due = catalog::find_extension()?.is_some()
-            && catalog::has_schema_notes()?
-            && (!draft.parts.is_empty() || has_written_list(&unknown)?);
-        if is_due { append_step(*draft) } else { Ok(()) }
+        if catalog::find_extension()?.is_none() || !catalog::has_schema_notes()? {
+            return Ok(());
+        }
+        let mut objects = account::commit(&mut draft)?;
+        objects.retain(|_, _| !draft.has_detached);
+        if is_due(&draft) { append_step(*draft, objects) } else { Ok(()) }
     })
 }
 
@@ -159,14 +154,14 @@ fn has_written_list(tables: &[Oid]) -> Result<bool> {
     Ok(false)
 }
 
-fn append_step(Draft { parts, before, written, emptied }: Draft) -> Result<()> {
+fn append_step(
+    Draft { parts, mut before, written, emptied, has_detached, .. }: Draft,
+    objects: ObjectChanges,
+) -> Result<()> {
     role::lock()?;
-    let mut lists = catalog::migration_lists()?;
-    let sent = SentLists(hash(&catalog::to_json(&lists)?));
-    if SentLists::read()?.as_ref() == Some(&sent) {
-        lists.clear();
-    }
-    if parts.is_empty() && lists.is_empty() {
+    let mut body = Body { emptied: hidden::named_among(emptied, false)?, ..Body::new(parts, objects)? };
+    lists::add_to(&mut body, status::all_read_list_changes)?;
+    if body.parts.is_empty() && body.lists.is_empty() && body.list_changes.is_empty() {
         return Ok(());
     }
     let plan = Plan::read()?;
@@ -174,10 +169,10 @@ fn append_step(Draft { parts, before, written, emptied }: Draft) -> Result<()> {
     if status::has_followers(plan.role.own)? {
         warn_of_written_rows(&written)?;
     }
-    let tables = before.map(changes_since).transpose()?.unwrap_or_default();
-    let body = Body { parts, lists, emptied: hidden::named_among(emptied, false)?, ..Body::default() };
-    starting_at(plan.entries.append(Kind::Step, plan.position(), tables, &body)?).write()?;
-    sent.write()
+    before.iter_mut().try_for_each(|before| removal::at_commit(before, plan.position().number + 1))?;
+    let tables =
+        before.filter(|_| !has_detached).map(|before| changes_since(before.tables)).transpose()?.unwrap_or_default();
+    starting_at(plan.entries.append(Kind::Step, plan.position(), tables, &body)?).write()
 }
 
 /// Recording takes no statement that writes rows, so a migration of data is incomplete at the followers.

@@ -6,7 +6,7 @@ use crate::migration::author::{lock_as_author, require_all_steps};
 use crate::migration::entries::Body;
 use crate::migration::plan::starting_at;
 use crate::migration::role::Role;
-use crate::migration::script;
+use crate::migration::{account, lists, script, status};
 use crate::pg::boundary;
 use crate::pg::call::ret;
 use crate::sql_function;
@@ -24,9 +24,10 @@ sql_function! {
         if u32::try_from(call.required(call.int4(1), "step")?) != Ok(plan.position().number) {
             return Err(Error::new(state::SERIALIZATION, "a step was made since the dump began").hint("Dump again.").into());
         }
-        let parts = vec![script::parse(call.required(call.text(0), "dump")?)?];
+        let parts = vec![script::parse(call.required(call.text(0), "dump")?)?.0];
         let (lists, afterwards) = (catalog::migration_lists()?, local_options(&plan.role)?);
-        let body = Body { parts, lists, afterwards, detached: detached_tables()?, ..Body::default() };
+        let objects = account::for_dump(status::has_followers(plan.role.own)?)?;
+        let body = Body { lists, afterwards, detached: detached_tables()?, ..Body::new(parts, objects)? };
         warn_of_local_rows()?;
         warn_of_hidden_ranges()?;
         let new = (plan.position(), hash(&catalog::to_json(&body)?));
@@ -35,7 +36,7 @@ sql_function! {
         }
         let tables = catalog::shapes()?.into_keys().map(|name| (name, TableChange::default())).collect();
         starting_at(plan.entries.append(Kind::Dump, plan.position(), tables, &body)?).write()?;
-        Ok(ret::bool(true))
+        lists::start_anew().map(|()| ret::bool(true))
     }
 }
 

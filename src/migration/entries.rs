@@ -6,8 +6,10 @@ use crate::catalog::{self, STEP_MADE, STEP_REPLACED, SignedHead, to_json};
 use crate::error::{Error, Result, state};
 use crate::log::run;
 use crate::replication::keyring;
-use crate::state::step::{NamedRange, Part};
+use crate::state::step::{NamedRange, Part, Roles};
 use gundb_core::SiteId;
+use gundb_core::migration::lists::ListChange;
+use gundb_core::migration::objects::ObjectChanges;
 use gundb_core::migration::{Entry, Head, Kind, Position, TableChange, hash};
 use gundb_trust::Key;
 use gundb_trust::signatures::steps;
@@ -22,6 +24,14 @@ pub struct Body {
     pub parts: Vec<Part>,
     /// All rows of the frameworks' lists of migrations as JSON, by table, if any has changed.
     pub lists: BTreeMap<String, String>,
+    /// The changed rows of further such lists. Versions before 0.6.0 do not read them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub list_changes: BTreeMap<String, ListChange>,
+    /// The objects that a step has changed, or all of a dump. None before 0.6.0, like `roles`.
+    #[serde(default)]
+    pub objects: Option<ObjectChanges>,
+    #[serde(default)]
+    pub roles: Option<Roles>,
     /// Statements of a dump that run once its tables have joined.
     #[serde(default)]
     pub afterwards: Vec<String>,
@@ -40,6 +50,12 @@ impl Body {
         Ok(text.and_then(|text| serde_json::from_str(&text).ok()))
     }
 
+    /// Returns a body with these statements and this site's roles.
+    pub fn new(parts: Vec<Part>, objects: ObjectChanges) -> Result<Body> {
+        let roles = Roles { owners: catalog::schema_owners()?, trusted: catalog::trusted_roles()? };
+        Ok(Body { parts, objects: Some(objects), roles: Some(roles), ..Body::default() })
+    }
+
     pub fn of(entry: &Entry) -> Result<Body> {
         let altered = || Error::new(state::CORRUPTED, "its script is not the one that its author has signed").into();
         Body::find(entry)?.ok_or_else(altered)
@@ -50,7 +66,8 @@ impl Body {
         let statements = self.parts.iter().flat_map(|part| &part.statements);
         let ends_in_comment = |text: &str| text.lines().last().is_some_and(|line| line.contains("--"));
         let statements = statements.map(|text| format!("{text}{};", if ends_in_comment(text) { "\n" } else { "" }));
-        Vec::from_iter(statements.chain(self.lists.keys().map(|list| format!("-- the rows of {list}")))).join("\n")
+        let lists = self.lists.keys().chain(self.list_changes.keys());
+        Vec::from_iter(statements.chain(lists.map(|list| format!("-- the rows of {list}")))).join("\n")
     }
 }
 

@@ -1,10 +1,13 @@
 //! The health check `migrations`.
 
 use crate::error::Result;
-use crate::migration::plan::{Duty, Plan};
-use crate::migration::status::{SiteStatus, State};
+use crate::migration::plan::{Duty, Plan, abridged};
+use crate::migration::status::{SiteStatus, State, has_followers};
+use crate::migration::{account, removal};
 use gundb_core::health::{Check, Code, Finding, Problem, Status};
 use std::collections::BTreeMap;
+
+const ACCEPT: &str = "SELECT gundb.accept_schema();";
 
 pub fn check() -> Result<Finding> {
     if !Plan::is_needed()? {
@@ -20,6 +23,14 @@ pub fn check() -> Result<Finding> {
     {
         own.message += &format!(" The statement: {statement};");
     }
+    let unrecorded = if is_author && has_followers(plan.role.own)? { account::unrecorded()? } else { Vec::new() };
+    if !unrecorded.is_empty() {
+        let message = format!("This has changed without a step, so followers lack it: {}.", abridged(&unrecorded));
+        let advice =
+            "If they need it, give gundb.migrate() a script that does it there, and can run here again. Then run";
+        problems.push(Problem::warning(Code::SchemaUnrecorded, message).command(advice, ACCEPT));
+    }
+    problems.extend(removal::problems()?);
     problems.extend(positions(&sites));
     if let Some(progress) = plan.progress.as_ref().filter(|progress| !progress.skipped.is_empty()) {
         problems.push(Problem::note(format!("Skipped here, with all like them: {}.", progress.skipped.join("; "))));
@@ -38,9 +49,9 @@ fn problem(site: &SiteStatus) -> Option<Problem> {
     let problem = Problem::new(if site.is_local { code } else { Code::FollowerStuck }, status, message);
     let problem = problem.about(&site.name).observed(site.as_of.map(|stamp| stamp.millis()));
     Some(match (code, site.report.failed_step) {
-        (Code::SchemaDiffers, _) => {
-            problem.advise("Make the tables alike by a further step, or at that site with gundb.share_ddl off.")
-        }
+        (Code::SchemaDiffers, _) => problem
+            .advise("Make them alike by a further step, or at that site with gundb.share_ddl off.")
+            .command("If the difference is meant, run there", ACCEPT),
         (Code::StepFailed, Some(0)) => problem.command(
             "Remove the cause at that site, or leave the object out at the author by",
             "gundb schema publish --skip NAME",

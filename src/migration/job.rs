@@ -2,17 +2,20 @@
 //! the commit, can get back to other rights.
 
 use crate::catalog::{self, Following, SchemaNote, SchemaProgress, SchemaStage, StepFailure};
-use crate::error::{Error, Failure, Result, state};
-use crate::migration::entries::Body;
+use crate::error::{Error, Failure, Result, internal, state};
+use crate::log::run;
+use crate::migration::entries::{Body, Entries};
 use crate::migration::plan::{Duty, Job, Plan, starting_at};
-use crate::migration::role::{self, Role};
-use crate::migration::script::{self, excerpt, execute};
-use crate::pg::parser::{self, Statement, Target};
-use crate::pg::{activity, guc, subtransaction};
-use crate::state::step::Runner;
+use crate::migration::script::{self, excerpt};
+use crate::migration::statement::{Statements, quotable, track_schemas};
+use crate::migration::{account, lists, role};
+use crate::pg::{activity, guc, parser};
+use crate::state::step::{self, Runner};
 use crate::state::transaction;
+use crate::tracking::later;
 use crate::tracking::partitions::{hidden, reveal};
-use gundb_core::migration::{Entry, Kind};
+use gundb_core::migration::{Entry, Kind, Moment, Position};
+use gundb_core::{Epoch, Hlc, Run};
 use std::ffi::CString;
 
 /// Maximum skipped statements that a site lists.
@@ -27,9 +30,7 @@ pub struct Attempt {
     statement: Option<String>,
     /// The message of its error, if that quotes no row.
     message: Option<String>,
-    /// True if the step has created a table that lacks the rows of the author.
-    has_new_table: bool,
-    skipped: Vec<String>,
+    statements: Statements,
 }
 
 impl Attempt {
@@ -54,7 +55,7 @@ impl Attempt {
             for statement in
                 loaded.afterwards.into_iter().chain(views.map(|view| format!("REFRESH MATERIALIZED VIEW {view}")))
             {
-                self.run_or_skip(&statement, |sqlstate| !is_passing(sqlstate))?;
+                self.statements.run_or_skip(&statement, |sqlstate| !is_passing(sqlstate))?;
             }
         }
         let plan = confirm(job)?;
@@ -78,15 +79,22 @@ impl Attempt {
     }
 
     fn note(&mut self, failure: &Failure) {
-        self.message = self.message.take().or_else(|| quotable(failure));
+        self.message = self.statements.message.take().or_else(|| quotable(failure));
     }
 
     /// Returns the statements that are left for later.
     fn run_body(&mut self, entry: &Entry, is_dump: bool) -> Result<Vec<String>> {
-        let Body { parts, lists, afterwards, emptied, detached } = Body::of(entry)?;
-        let emptied = hidden::named_among(emptied, false)?;
-        let total: usize = parts.iter().map(|part| part.statements.len()).sum();
-        for part in &parts {
+        let mut body = Body::of(entry)?;
+        let emptied = hidden::named_among(core::mem::take(&mut body.emptied), false)?;
+        let total: usize = body.parts.iter().map(|part| part.statements.len()).sum();
+        let moment = if is_dump { None } else { Some(moment_of(entry)?) };
+        transaction::with(|t| t.step.get_or_insert_default().number = moment.as_ref().map(|moment| moment.step));
+        step::set_roles(body.roles.take());
+        self.statements.is_dump = is_dump;
+        for part in &body.parts {
+            let of_part = |moment: &Moment| Moment { hlc: part.ended.unwrap_or(moment.hlc), ..moment.clone() };
+            moment.iter().map(of_part).try_for_each(later::set_moment)?;
+            self.statements.begin_part();
             script::run(part, Runner::Follower, |text| {
                 self.begun += 1;
                 let shown = self.statement.insert(excerpt(text));
@@ -94,75 +102,28 @@ impl Attempt {
                 activity::report_active(&CString::new(shown).unwrap_or_default());
                 // Sessions queue behind a statement that waits, so the script cannot lift this.
                 guc::set_for_transaction(c"lock_timeout", c"2s");
-                parser::split(text)?
-                    .into_iter()
-                    .try_for_each(|(text, parsed)| self.run_statement(text, parsed, is_dump))
+                parser::split(text)?.into_iter().try_for_each(|(text, parsed)| self.statements.run(text, parsed, part))
             })?;
         }
         self.statement = None;
+        later::finish()?;
         // The author has not meant to hide rows that it had yet to hear of.
         hidden::named_among(emptied, true)?.iter().try_for_each(reveal::without_partition)?;
         for table in if is_dump { catalog::shaped_tables()? } else { Vec::new() } {
-            detached.get(&table.name).map_or(Ok(()), |(stream, key)| catalog::note_detached(table.oid, stream, key))?;
+            body.detached
+                .get(&table.name)
+                .map_or(Ok(()), |(stream, key)| catalog::note_detached(table.oid, stream, key))?;
         }
-        catalog::replace_migration_lists(&lists).map(|()| afterwards)
-    }
-
-    fn run_statement(&mut self, text: &str, statement: Statement, is_dump: bool) -> Result<()> {
-        self.has_new_table |= !is_dump && statement.tag() == "CREATE TABLE";
-        if !statement.is_ddl() && core::mem::take(&mut self.has_new_table) {
-            track_schemas()?;
+        lists::apply(&body, entry, || Ok(Entries::read()?.all))?;
+        match body.objects {
+            Some(objects) if is_dump => account::note_dump(entry.position().number, objects)?,
+            objects => account::absorb_step(&objects.unwrap_or_default())?,
         }
-        for role in statement.remove_missing_grantees() {
-            self.skip(text, &format!("role \"{role}\" does not exist"));
-        }
-        match statement.tag() {
-            _ if statement.only_changes_owner() => {
-                self.skip(text, "all objects have one owner here");
-                Ok(())
-            }
-            tag @ ("CREATE EXTENSION" | "DROP EXTENSION") => self.change_extension(text, statement, tag),
-            // A setting of a later version.
-            "SET" => attempt(text, |sqlstate| sqlstate.as_bytes() == state::UNDEFINED_OBJECT).map(drop),
-            "CREATE SCHEMA" if is_dump => attempt(text, |sqlstate| sqlstate == "42P06").map(drop),
-            "COMMENT" => attempt(text, |sqlstate| sqlstate.starts_with("42")).map(drop),
-            "ALTER DEFAULT PRIVILEGES" => self.run_or_skip(text, |sqlstate| sqlstate.starts_with("42")),
-            "GRANT" | "REVOKE" if is_dump => self.run_or_skip(text, |sqlstate| sqlstate.starts_with("42")),
-            // The rows that a foreign key needs may be those of a table that this step has created.
-            "ALTER TABLE" if !is_dump => match attempt(text, |sqlstate| sqlstate == "23503")? {
-                Some(_) => track_schemas().and_then(|()| execute(text)),
-                None => Ok(()),
-            },
-            _ => execute(text),
-        }
-    }
-
-    /// Creates or drops an extension, unless a superuser has done so.
-    fn change_extension(&mut self, text: &str, statement: Statement, tag: &str) -> Result<()> {
-        let [Target::Extension(name)] = &statement.targets()?[..] else { return execute(text) };
-        if catalog::has_extension(name)? == tag.starts_with("CREATE") {
-            return Ok(());
-        }
-        execute(text).inspect_err(|failure| {
-            let advice = format!("A superuser of that site must run: SET gundb.share_ddl = off; {}", excerpt(text));
-            self.message = quotable(failure).map(|message| format!("{message}. {advice}"));
-        })
-    }
-
-    fn run_or_skip(&mut self, text: &str, is_harmless: impl Fn(&str) -> bool) -> Result<()> {
-        attempt(text, is_harmless).map(|why| why.iter().for_each(|why| self.skip(text, why)))
-    }
-
-    /// Lists the first statement for each reason. A missing role would otherwise fill the list.
-    fn skip(&mut self, text: &str, why: &str) {
-        let why = format!("({why})");
-        if !self.skipped.iter().any(|line| line.ends_with(&why)) {
-            self.skipped.push(format!("{} {why}", excerpt(text)));
-        }
+        Ok(body.afterwards)
     }
 
     fn store(&mut self, mut progress: SchemaProgress) -> Result<()> {
-        progress.skipped.append(&mut self.skipped);
+        progress.skipped.append(&mut self.statements.skipped);
         progress.skipped.drain(..progress.skipped.len().saturating_sub(SKIPPED_MAX));
         StepFailure::delete()?;
         progress.write()
@@ -189,35 +150,32 @@ fn confirm(job: &Job) -> Result<Plan> {
     }
 }
 
-/// The report of this site names the tables that are refused.
-fn track_schemas() -> Result<()> {
-    Role::read()?
-        .shared_schemas()?
-        .into_iter()
-        .try_for_each(|(schema, _)| catalog::track_whole_schema(schema).map(drop))
-}
-
-/// Runs a statement. Returns the reason if it has failed with one of the expected errors.
-fn attempt(text: &str, is_expected: impl Fn(&str) -> bool) -> Result<Option<String>> {
-    match subtransaction::attempt(|| execute(text))? {
-        Ok(()) => Ok(None),
-        Err(failure) if is_expected(&failure.sqlstate()) => {
-            let why = quotable(&failure).unwrap_or_else(|| format!("error {}", failure.sqlstate()));
-            failure.free();
-            Ok(Some(why))
-        }
-        Err(failure) => Err(failure),
-    }
+/// Returns the time of a step. A replacement has that of the step that it replaces.
+fn moment_of(entry: &Entry) -> Result<Moment> {
+    let Position { number: step, id } = entry.position();
+    let original = match entry.head.kind {
+        Kind::Step => entry.site,
+        _ => Entries::read()?.all.iter().find(|other| other.id == id).map_or(entry.site, |other| other.site),
+    };
+    let event = catalog::event_of_entry(id, original)?
+        .map_or_else(|| catalog::event_of_entry(entry.id, entry.site), |it| Ok(Some(it)))?;
+    let (_, running) = run::open()?;
+    let here = (run::site()?, Run::new(running.run).ok_or_else(|| internal("the site has no run"))?);
+    // A replacement may still wait behind a step that has never arrived.
+    let (hlc, Epoch { site: author, run, number }) =
+        event.unwrap_or((Hlc::MAX, Epoch { site: entry.site, run: here.1, number: 0 }));
+    let context = catalog::epoch_clock(&author, run, number)?.unwrap_or_default();
+    Ok(Moment {
+        step,
+        author,
+        run,
+        hlc,
+        context,
+        reported: catalog::first_reports_of(step)?.into_iter().collect(),
+        here,
+    })
 }
 
 fn is_passing(sqlstate: &str) -> bool {
     [state::LOCK_NOT_AVAILABLE, state::DEADLOCK, state::CANCELED].iter().any(|one| sqlstate.as_bytes() == *one)
-}
-
-/// Returns the message of an error, if it names only objects. A value in a report could not be forgotten.
-fn quotable(failure: &Failure) -> Option<String> {
-    const CLASSES: [&str; 14] =
-        ["0A", "23", "25", "2B", "2D", "3F", "40", "42", "53", "55", "57", "58", "GD001", "XX001"];
-    let is_raised = matches!(failure, Failure::Postgres(error) if error.is_of_language());
-    (!is_raised && CLASSES.iter().any(|class| failure.sqlstate().starts_with(class))).then(|| failure.message())
 }

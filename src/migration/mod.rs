@@ -11,20 +11,29 @@
 //! | `role` | whether this site is the author or a follower |
 //! | `plan` | the next duty of this site |
 //! | `author` | `migrate`, and the step at a commit |
+//! | `rehearsal` | a script at the author, and whether followers may repeat it |
+//! | `lists` | the frameworks' lists of migrations |
+//! | `account`, `removal`, `accept` | all objects, at author and follower; writes to what a step has removed; ending their warnings |
 //! | `dump` | `publish_schema` |
 //! | `record` | the DDL of clients |
 //! | `follow` | `follow_schema` |
-//! | `job` | the transactions of the process that runs steps |
+//! | `job`, `statement` | the transactions of the process that runs steps; one statement there |
 //! | `status`, `health` | the state of each site, and its problems |
 
+pub mod accept;
+mod account;
 pub mod author;
 mod dump;
 mod entries;
 pub mod follow;
 pub mod health;
 pub mod job;
+mod lists;
 pub mod plan;
 pub mod record;
+mod rehearsal;
+mod removal;
 mod role;
 mod script;
+mod statement;
 pub mod status;

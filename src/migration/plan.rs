@@ -8,11 +8,13 @@ use crate::migration::role::{self, Role};
 use crate::pg::scan::Visibility;
 use crate::pg::spi;
 use crate::replication::keyring;
+use crate::tracking::declarations::stream_for;
 use crate::tracking::schema::rules::Rules;
 use gundb_core::migration::{Entry, Next, Position, Steps};
 use gundb_core::sync::filter::{SCHEMA_STREAM, is_permanent};
-use gundb_core::{SiteId, StreamId, quantity};
+use gundb_core::{Clock, SiteId, StreamId, quantity};
 use pgrx::pg_sys::Oid;
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use uuid::Uuid;
@@ -54,7 +56,8 @@ pub struct Plan {
 impl Plan {
     /// Returns false for a site that has nothing to do with steps.
     pub fn is_needed() -> Result<bool> {
-        Ok(catalog::has_schema_notes()? && (catalog::schema_stream()?.is_some() || Following::read()?.is_some()))
+        Ok(catalog::has_schema_notes()?
+            && (catalog::schema_stream()?.is_some() || Following::read()?.is_some() || catalog::has_schema_reports()?))
     }
 
     pub fn read() -> Result<Plan> {
@@ -151,6 +154,10 @@ impl Plan {
             )),
             _ if is_held => Duty::Held,
             Next::Missing(number) => Duty::Stop(why_missing(number)),
+            // It may have run the step before a restore, and must see what it has written since.
+            Next::Run(_) if self.role.following.is_some() && lacks_own_rows(self.role.own)? => {
+                Duty::Wait("it was restored, and a peer has changes of its own that it lacks".to_owned())
+            }
             Next::Run(entry) => self.job(Some(entry))?,
         })
     }
@@ -230,7 +237,7 @@ pub fn unjoined_tables(steps: &Steps, after: Range<u32>) -> Result<Vec<String>> 
     {
         let place = catalog::qualified_name(table.oid)?;
         let rules = Rules::read(&place.schema)?;
-        let stream = catalog::stream_name_of_table(table.oid)?;
+        let stream = stream_for(table.stream.clone())?;
         if catalog::tracked_at(&stream)?.is_some() && !rules.is_dropped(&stream) && !rules.skips(&place.table) {
             unjoined.push(format!("table {} has not joined, and gundb.track_schema there says why", table.name));
         }
@@ -269,11 +276,28 @@ fn has_caught_up() -> Result<bool> {
 
 /// Returns true if a peer is known to hold entries that have not arrived. One may replace the next step.
 pub fn are_entries_coming() -> Result<bool> {
+    thread_local! {
+        /// The entries that had arrived at the last look. That spares reading all that waits before each step.
+        static ARRIVED: RefCell<Clock> = RefCell::default();
+    }
+    let of_schema = |clock: &Clock| clock.restrict_to_streams(|stream| stream == StreamId::of_name(SCHEMA_STREAM));
     spi::as_owner(|| {
-        let arrived = heads::clock(None, Visibility::Latest)?.join(&crate::apply::waiting_clock()?);
-        let stream = StreamId::of_name(SCHEMA_STREAM);
-        Ok(catalog::clocks_of_peers()?
-            .iter()
-            .any(|clock| clock.difference(&arrived).iter().any(|dot| dot.stream == stream)))
+        let known = catalog::clocks_of_peers()?.iter().fold(Clock::new(), |all, clock| all.join(&of_schema(clock)));
+        let has_all = || ARRIVED.with_borrow(|arrived| known <= *arrived);
+        if !has_all() {
+            ARRIVED.set(of_schema(&heads::clock(None, Visibility::Latest)?.join(&crate::apply::waiting_clock()?)));
+        }
+        Ok(!has_all())
+    })
+}
+
+/// Returns true if a peer that may bring them holds events of this site in tracked tables, and this site does not.
+fn lacks_own_rows(own: SiteId) -> Result<bool> {
+    spi::as_owner(|| {
+        let known = catalog::clocks_of_trusted_peers()?.iter().fold(Clock::new(), |all, clock| all.join(clock));
+        let lacking = known.difference(&heads::clock(None, Visibility::Latest)?);
+        let streams = catalog::current_streams()?;
+        let tables = lacking.iter().filter(|dot| dot.site == own).filter_map(|dot| streams.by_id(dot.stream));
+        Vec::from_iter(tables).into_iter().try_fold(false, |any, stream| Ok(any || catalog::is_history(stream.table)?))
     })
 }

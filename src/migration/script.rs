@@ -1,7 +1,7 @@
 //! Splits SQL into statements, and runs them with the caller's rights.
 
 use crate::catalog;
-use crate::error::{Error, Result, state};
+use crate::error::{Error, Failure, Result, state};
 use crate::pg::guc;
 use crate::pg::parser::{self, Statement};
 use crate::pg::spi::{self, Mode};
@@ -35,27 +35,62 @@ pub fn part(statements: Vec<String>) -> Result<Part> {
     // A follower's role may have another name.
     let user = catalog::quote_identifier(&catalog::current_role()?.name);
     let setting = |name: &CStr| (name.to_string_lossy().into_owned(), guc::get(name).replace("\"$user\"", &user));
-    Ok(Part { settings: SETTINGS.map(setting).into(), statements })
+    Ok(Part { settings: SETTINGS.map(setting).into(), statements, ..Part::default() })
 }
 
-/// Reads a script. It may have a byte order mark, and stand between BEGIN and COMMIT.
-pub fn parse(script: &str) -> Result<Part> {
+/// Reads a script. It may have a byte order mark, and stand between BEGIN and COMMIT. Also returns the line in which each
+/// statement begins.
+pub fn parse(script: &str) -> Result<(Part, Vec<usize>)> {
     if script.len() > BYTES_MAX {
         let message = format!("the script has {} bytes, but at most {BYTES_MAX} are allowed", script.len());
         return Err(Error::new(state::TOO_LARGE, message).hint("Let rows travel as those of tracked tables.").into());
     }
-    let all = parser::split(script.trim_start_matches('\u{feff}'))?;
+    let script = script.trim_start_matches('\u{feff}');
+    let all = parser::split(script).map_err(|mut failure| {
+        let position = if let Failure::Postgres(error) = &mut failure { error.take_position() } else { None };
+        let Some(position) = position else { return failure };
+        at_line(failure, 1 + script.chars().take(position - 1).filter(|it| *it == '\n').count())
+    })?;
     let is_begin = |statement: &Statement| matches!(statement.tag(), "BEGIN" | "START TRANSACTION");
     let inner = match all.as_slice() {
         [(_, first), inner @ .., (_, last)] if is_begin(first) && last.tag() == "COMMIT" => inner,
         all => all,
     };
-    if let Some((_, unfit)) = inner.iter().find(|(_, it)| it.controls_transaction() || it.needs_client()) {
-        return Err(Error::new(state::FEATURE_NOT_SUPPORTED, format!("cannot use this {} in a script", unfit.tag()))
-            .detail("A script runs as one transaction, without a client.")
-            .into());
+    let (mut lines, mut line, mut counted) = (Vec::new(), 1, 0);
+    for (text, parsed) in inner {
+        let start = without_comments(text).as_ptr().addr() - script.as_ptr().addr();
+        line += script[core::mem::replace(&mut counted, start)..start].matches('\n').count();
+        lines.push(line);
+        if parsed.controls_transaction() || parsed.needs_client() {
+            let error =
+                Error::new(state::FEATURE_NOT_SUPPORTED, format!("cannot use this {} in a script", parsed.tag()));
+            return Err(at_line(error.detail("A script runs as one transaction, without a client.").into(), line));
+        }
     }
-    part(inner.iter().map(|(text, _)| (*text).to_owned()).collect())
+    Ok((part(inner.iter().map(|(text, _)| (*text).to_owned()).collect())?, lines))
+}
+
+/// Returns a statement without the comments before it.
+fn without_comments(statement: &str) -> &str {
+    let mut rest = statement.trim_start();
+    while let Some((_, after)) =
+        [("--", "\n"), ("/*", "*/")].iter().find_map(|it| rest.strip_prefix(it.0)?.split_once(it.1))
+    {
+        rest = after.trim_start();
+    }
+    rest
+}
+
+/// Adds the line of a script to an error.
+pub fn at_line(mut failure: Failure, line: usize) -> Failure {
+    match &mut failure {
+        Failure::Postgres(error) => error.add_context(&format!("line {line} of the script")),
+        Failure::Own(error) => {
+            let detail = error.detail.take().map(|detail| detail + " ").unwrap_or_default();
+            error.detail = Some(format!("{detail}That is line {line} of the script."));
+        }
+    }
+    failure
 }
 
 /// Calls `each` with the statements of a part, under its settings.

@@ -2,15 +2,17 @@
 //!
 //! Must hold: a step is `done` at a site only if that site has said so, after comparing its tables.
 
-use crate::catalog::{self, StepFailure};
+use crate::catalog::{self, SchemaNote, StepFailure};
 use crate::error::Result;
 use crate::log::run;
+use crate::migration::account::{self, Accepted};
 use crate::migration::entries::Body;
 use crate::migration::plan::{Duty, Job, Plan, abridged, unjoined_tables, why_missing};
 use crate::pg::call::ret;
 use crate::pg::spi;
+use crate::tracking::outdated;
 use crate::{sql_function, trust};
-use gundb_core::migration::{Kind, Position, SCHEMA_REPORTED};
+use gundb_core::migration::{Kind, Position, SCHEMA_REPORTED, ancestors};
 use gundb_core::sync::filter::SCHEMA_STREAM;
 use gundb_core::{Hlc, SiteId};
 use pgrx::pg_sys::Datum;
@@ -48,6 +50,9 @@ pub struct Report {
     pub problem: Option<String>,
     /// Number of the step whose statements fail; 0 for a dump.
     pub failed_step: Option<u32>,
+    /// True for a follower of 0.6.0 or later.
+    #[serde(default)]
+    pub reads_list_changes: bool,
 }
 
 impl Report {
@@ -68,7 +73,15 @@ impl Report {
             }
             _ => None,
         };
-        Ok(Report { follows, until: plan.until(), position, state, problem, failed_step })
+        Ok(Report {
+            follows,
+            until: plan.until(),
+            position,
+            state,
+            problem,
+            failed_step,
+            reads_list_changes: follows.is_some(),
+        })
     }
 
     /// Tells the other sites, unless they know.
@@ -113,9 +126,45 @@ fn at_rest(plan: &Plan) -> Result<(State, Option<String>)> {
         let why = format!("the author is {}. Call gundb.follow_schema for that site", catalog::name_of_site(&other)?);
         return Ok((State::Waiting, Some(why)));
     }
-    let mut differences = steps.differences(progress.start, number, &catalog::shapes()?);
+    let (mut differences, accepted) = (differences(plan)?, Accepted::read()?.unwrap_or_default());
+    differences.retain(|difference| !accepted.0.contains(difference));
     differences.extend(unjoined_tables(&steps, progress.start..u32::MAX)?);
     Ok(if differences.is_empty() { (State::Done, None) } else { (State::Differs, Some(abridged(&differences))) })
+}
+
+/// Describes how a follower's schema differs from what its steps have left at the author.
+pub fn differences(plan: &Plan) -> Result<Vec<String>> {
+    let followed = plan.role.followed().filter(|author| *author != plan.role.own);
+    let Some((progress, author)) = plan.progress.as_ref().zip(followed) else { return Ok(Vec::new()) };
+    let steps = plan.steps(author);
+    let mut all = steps.differences(progress.start, steps.counting(progress.position).number, &catalog::shapes()?);
+    // Tables, columns and constraints are among the objects too.
+    let is_named = |other: &String| {
+        let words = Vec::from_iter(other.split(' ').take(5));
+        all.iter().any(|named| match words[..] {
+            [kind @ ("column" | "constraint"), name, "of", "table", table] => {
+                named.starts_with(&format!("table {table} "))
+                    && named.contains(&format!("{kind} {}", name.trim_matches('"')))
+            }
+            ["table", table, "is", "missing", ..] | ["table", table, "should", ..] => {
+                named.starts_with(&format!("table {table} "))
+            }
+            _ => false,
+        })
+    };
+    let others =
+        Vec::from_iter(account::differences(plan, author, progress.start)?.into_iter().filter(|it| !is_named(it)));
+    all.extend(others);
+    Ok(all)
+}
+
+/// Returns true unless a site that may follow has a version which takes only whole lists of migrations.
+pub fn all_read_list_changes() -> Result<bool> {
+    let gone = spi::as_owner(trust::status::gone_sites)?;
+    let is_old = |(site, (_, report)): &(SiteId, (Hlc, Report))| {
+        report.follows.is_some() && !report.reads_list_changes && !gone.contains(site)
+    };
+    Ok(!reports()?.into_iter().any(|report| is_old(&report)) && outdated::sites()?.is_empty())
 }
 
 /// Returns true if a site has reported that it runs the steps of this one.
@@ -147,7 +196,7 @@ impl SiteStatus {
         reports.insert(own, (Hlc::new(run::now_ms(), 0).unwrap_or(Hlc::MAX), Report::of(plan, &plan.duty()?)?));
         let gone = spi::as_owner(trust::status::gone_sites)?;
         let steps = plan.steps(plan.role.author().unwrap_or(own));
-        let last = steps.iter().next_back().map_or(0, |entry| entry.position().number);
+        let last = steps.iter().next_back().map_or(plan.position().number, |entry| entry.position().number);
         let sites = BTreeSet::from_iter(catalog::tracking_sites()?.into_iter().chain(reports.keys().copied()));
         let mut all = Vec::new();
         for site in sites.into_iter().filter(|site| *site == own || !gone.contains(site)) {
@@ -217,7 +266,9 @@ sql_function! {
         let steps = plan.steps(plan.role.author().unwrap_or(plan.role.own));
         let sites = if plan.entries.all.is_empty() { Vec::new() } else { SiteStatus::all(&plan)? };
         let may_read = catalog::owns_schema()?;
-        for entry in steps.iter() {
+        // Those of earlier authors come first. A successor may have to send them again.
+        let first = steps.iter().next().map_or(plan.position(), |entry| entry.head.after);
+        for entry in ancestors(&plan.entries.all, plan.role.own, first).into_iter().chain(steps.iter()) {
             let remark = if entry.head.kind == Kind::Step { "" } else { "-- for sites that had not done the step\n" };
             let body = if may_read { Body::find(entry)? } else { None };
             let script = body.map(|body| ret::text(&format!("{remark}{}", body.script())));

@@ -115,6 +115,20 @@ impl PgError {
         unsafe { (*self.0).sqlerrcode }
     }
 
+    /// Takes out the position in the statement, counted in characters from 1.
+    pub fn take_position(&mut self) -> Option<usize> {
+        // SAFETY: as for `text`.
+        usize::try_from(core::mem::take(unsafe { &mut (*self.0).cursorpos })).ok().filter(|position| *position > 0)
+    }
+
+    /// Adds a line to the CONTEXT.
+    pub fn add_context(&mut self, line: &str) {
+        let text = self.text(|error| error.context).map_or(line.to_owned(), |inner| format!("{inner}\n{line}"));
+        let text = std::ffi::CString::new(text).unwrap_or_default();
+        // SAFETY: as above. The copy lives as long as the error.
+        unsafe { (*self.0).context = pg_sys::MemoryContextStrdup((*self.0).assoc_context, text.as_ptr()) };
+    }
+
     /// Frees an error that is not passed on.
     pub fn free(self) {
         // SAFETY: as above; whoever passes an error on does not call this.

@@ -7,6 +7,7 @@
 //! | `spi`, `executor`, `limit` | running SQL; the statement that is running; its LIMIT |
 //! | `scan`, `index`, `relation`, `advisory` | scans of a stream's table; its indexes; the relation cache; locks |
 //! | `parser`, `written` | the statements of a text, and what each is about; the tables that statements write |
+//! | `roles_in_ddl`, `catalog_changes` | the roles that a statement names; whether the catalog may have changed |
 //! | `partition`, `routing`, `condition` | trees of partitions; the partition of a row; tests of rows |
 //! | `head_hints` | where a scan first looks for the head of a lane |
 //! | `lesser_code` | functions that gundb must not call as a superuser |
@@ -29,6 +30,7 @@ pub mod aggregate;
 pub mod attempt;
 pub mod boundary;
 pub mod call;
+pub mod catalog_changes;
 pub mod condition;
 pub mod datum;
 pub mod executor;
@@ -48,6 +50,7 @@ pub mod planner;
 pub mod random;
 pub mod relation;
 pub mod rewrite;
+pub mod roles_in_ddl;
 pub mod routing;
 pub mod scan;
 pub mod sequence;

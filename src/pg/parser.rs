@@ -75,6 +75,12 @@ pub fn is_within_do() -> bool {
     }
 }
 
+/// Returns true while the script of an extension is running.
+pub fn is_within_extension() -> bool {
+    // SAFETY: a variable of this process.
+    unsafe { pg_sys::creating_extension }
+}
+
 /// Returns the relation of a name, if it exists. Takes no lock.
 ///
 /// # Safety
@@ -138,7 +144,7 @@ impl Statement {
     pub fn only_restarts_sequence(self) -> bool {
         // SAFETY: as above; both have a list of options.
         unsafe {
-            let is_restart = |option: *mut c_void| text((*option.cast::<pg_sys::DefElem>()).defname) == "restart";
+            let is_restart = |option| is_restart(option);
             self.kind() == T_AlterSeqStmt && elements(self.node::<pg_sys::AlterSeqStmt>().options).all(is_restart)
                 || self.has_only(|it| {
                     it.subtype == AlterTableType::AT_SetIdentity && elements(it.def.cast()).all(is_restart)
@@ -151,30 +157,92 @@ impl Statement {
         self.concurrent_flag().is_some_and(|flag| unsafe { *flag })
     }
 
+    /// Returns true for DETACH PARTITION with CONCURRENTLY or FINALIZE.
+    pub fn detaches_concurrently(self) -> bool {
+        self.kind() == T_AlterTableStmt && self.is_concurrent()
+            || self.has_only(|command| command.subtype == AlterTableType::AT_DetachPartitionFinalize)
+    }
+
     /// Removes the word CONCURRENTLY, so that the statement can run within a transaction.
     pub fn clear_concurrent(self) {
         // SAFETY: a field of the node.
         self.concurrent_flag().into_iter().for_each(|flag| unsafe { *flag = false });
     }
 
-    /// Takes the roles that do not exist out of a GRANT or a REVOKE, and returns their names.
-    pub fn remove_missing_grantees(self) -> Vec<String> {
-        // SAFETY: as above. Only a role that is given by its name has one.
+    /// Lets a statement do at a follower what it has done at the author, whose state was another: an object to drop may
+    /// be missing, no detach is pending, and a sequence counts in the follower's own keys.
+    pub fn fit_to_follower(self) {
+        // SAFETY: as above.
         unsafe {
-            let grant = match self.kind() {
-                T_GrantStmt => self.0.cast::<pg_sys::GrantStmt>(),
-                T_AlterDefaultPrivilegesStmt => self.node::<pg_sys::AlterDefaultPrivilegesStmt>().action,
-                _ => return Vec::new(),
-            };
-            let mut missing = Vec::new();
-            for role in Vec::from_iter(elements((*grant).grantees)) {
-                let name = (*role.cast::<pg_sys::RoleSpec>()).rolename;
-                if !name.is_null() && pg_sys::get_role_oid(name, true) == Oid::INVALID {
-                    missing.push(text(name));
-                    (*grant).grantees = pg_sys::list_delete_ptr((*grant).grantees, role);
+            match self.kind() {
+                T_DropStmt => (*self.pointer::<pg_sys::DropStmt>()).missing_ok = true,
+                T_AlterSeqStmt if !self.only_restarts_sequence() => {
+                    let options = &mut (*self.pointer::<pg_sys::AlterSeqStmt>()).options;
+                    for restart in Vec::from_iter(elements(*options).filter(|option| is_restart(*option))) {
+                        *options = pg_sys::list_delete_ptr(*options, restart);
+                    }
                 }
+                _ => {}
             }
-            missing
+            for command in self.commands() {
+                (*command).subtype = match (*command).subtype {
+                    AlterTableType::AT_DetachPartitionFinalize => AlterTableType::AT_DetachPartition,
+                    // Only a superuser may switch the triggers of foreign keys.
+                    AlterTableType::AT_DisableTrigAll => AlterTableType::AT_DisableTrigUser,
+                    AlterTableType::AT_EnableTrigAll => AlterTableType::AT_EnableTrigUser,
+                    other => other,
+                };
+            }
+        }
+    }
+
+    /// Returns the table that the statement gives a partition.
+    pub fn partitioned_table(self) -> Result<Option<Oid>> {
+        // SAFETY: as above.
+        unsafe {
+            match self.kind() {
+                T_CreateStmt if !self.node::<pg_sys::CreateStmt>().partbound.is_null() => {
+                    elements(self.node::<pg_sys::CreateStmt>().inhRelations)
+                        .next()
+                        .map_or(Ok(None), |name| relation(name.cast()))
+                }
+                _ if self.has_only(|command| command.subtype == AlterTableType::AT_AttachPartition) => {
+                    relation(self.node::<pg_sys::AlterTableStmt>().relation)
+                }
+                _ => Ok(None),
+            }
+        }
+    }
+
+    /// Returns the existing tables whose columns a new table takes, by LIKE or by inheritance.
+    pub fn models(self) -> Result<Vec<Oid>> {
+        if self.kind() != T_CreateStmt {
+            return Ok(Vec::new());
+        }
+        // SAFETY: as above.
+        unsafe {
+            let node = self.node::<pg_sys::CreateStmt>();
+            let likes = elements(node.tableElts).filter(|one| (*one.cast::<pg_sys::Node>()).type_ == T_TableLikeClause);
+            let names = likes.map(|like| (*like.cast::<pg_sys::TableLikeClause>()).relation);
+            names
+                .chain(elements(node.inhRelations).map(<*mut _>::cast))
+                .filter_map(|name| relation(name).transpose())
+                .collect()
+        }
+    }
+
+    /// Returns the statement that an EXPLAIN ANALYZE runs, if that is DDL, and else this one.
+    pub fn explained(self) -> Statement {
+        // SAFETY: as above. By the time that EXPLAIN runs, its query is analyzed.
+        unsafe {
+            if self.kind() != T_ExplainStmt {
+                return self;
+            }
+            let node = self.node::<pg_sys::ExplainStmt>();
+            let mut options = elements(node.options).map(<*mut _>::cast::<pg_sys::DefElem>);
+            let runs = options.any(|option| text((*option).defname) == "analyze" && pg_sys::defGetBoolean(option));
+            let query = node.query.cast::<pg_sys::Query>().as_ref().filter(|query| runs && query.type_ == T_Query);
+            query.map(|query| query.utilityStmt).filter(|inner| !inner.is_null()).map_or(self, Statement)
         }
     }
 
@@ -206,6 +274,10 @@ impl Statement {
                 T_RuleStmt => existing(self.node::<pg_sys::RuleStmt>().relation),
                 T_CreatePolicyStmt => existing(self.node::<pg_sys::CreatePolicyStmt>().table),
                 T_AlterPolicyStmt => existing(self.node::<pg_sys::AlterPolicyStmt>().table),
+                T_CreateStatsStmt => match elements(self.node::<pg_sys::CreateStatsStmt>().relations).next() {
+                    Some(name) if (*name.cast::<pg_sys::Node>()).type_ == T_RangeVar => existing(name.cast()),
+                    _ => Ok(Target::Other(None)),
+                },
                 T_CreateFunctionStmt => Ok(qualified(self.node::<pg_sys::CreateFunctionStmt>().funcname)),
                 T_CreateEnumStmt => Ok(qualified(self.node::<pg_sys::CreateEnumStmt>().typeName)),
                 T_CreateDomainStmt => Ok(qualified(self.node::<pg_sys::CreateDomainStmt>().domainname)),
@@ -238,12 +310,23 @@ impl Statement {
         }
     }
 
-    fn kind(self) -> pg_sys::NodeTag {
+    pub(super) fn kind(self) -> pg_sys::NodeTag {
         // SAFETY: each node begins with its tag.
         unsafe { (*self.0).type_ }
     }
 
-    unsafe fn node<'a, T>(self) -> &'a T {
+    pub(super) fn pointer<T>(self) -> *mut T {
+        self.0.cast()
+    }
+
+    /// Returns the commands of an ALTER TABLE.
+    pub(super) fn commands(self) -> impl Iterator<Item = *mut pg_sys::AlterTableCmd> {
+        // SAFETY: the statement's list of commands.
+        let list = || unsafe { elements(self.node::<pg_sys::AlterTableStmt>().cmds) };
+        (self.kind() == T_AlterTableStmt).then(list).into_iter().flatten().map(<*mut _>::cast)
+    }
+
+    pub(super) unsafe fn node<'a, T>(self) -> &'a T {
         // SAFETY: the caller has looked at the tag.
         unsafe { &*self.0.cast() }
     }
@@ -274,7 +357,12 @@ impl Statement {
     }
 }
 
-unsafe fn text(text: *const c_char) -> String {
+unsafe fn is_restart(option: *mut c_void) -> bool {
+    // SAFETY: the caller's option of a sequence.
+    unsafe { text((*option.cast::<pg_sys::DefElem>()).defname) == "restart" }
+}
+
+pub(super) unsafe fn text(text: *const c_char) -> String {
     // SAFETY: the caller's text is NUL-terminated.
     unsafe { CStr::from_ptr(text) }.to_string_lossy().into_owned()
 }

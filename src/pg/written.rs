@@ -11,10 +11,10 @@ unsafe extern "C-unwind" {
 }
 
 static mut PREVIOUS: pg_sys::ExecutorEnd_hook_type = None;
-static LISTENER: OnceLock<fn(Oid)> = OnceLock::new();
+static LISTENER: OnceLock<fn(Oid, bool)> = OnceLock::new();
 
-/// Installs the hook. `listener` must neither fail nor call PostgreSQL.
-pub fn register(listener: fn(Oid)) {
+/// Installs the hook. `listener` also learns whether the statement may insert. It must neither fail nor call PostgreSQL.
+pub fn register(listener: fn(Oid, bool)) {
     LISTENER.get_or_init(|| listener);
     // SAFETY: called from _PG_init.
     unsafe {
@@ -31,7 +31,11 @@ unsafe extern "C-unwind" fn executor_end(query: *mut pg_sys::QueryDesc) {
         for position in cells(plan.resultRelations) {
             if let Some((entry, listener)) = cells(plan.rtable).get(position.int_value as usize - 1).zip(LISTENER.get())
             {
-                listener((*entry.ptr_value.cast::<pg_sys::RangeTblEntry>()).relid);
+                let entry = &*entry.ptr_value.cast::<pg_sys::RangeTblEntry>();
+                listener(
+                    entry.relid,
+                    ![pg_sys::CmdType::CMD_UPDATE, pg_sys::CmdType::CMD_DELETE].contains(&plan.commandType),
+                );
             }
         }
         PREVIOUS.unwrap_or(standard_ExecutorEnd)(query);

@@ -40,8 +40,9 @@ pub fn create_missing_tables() -> Result<CreatedTables> {
     if catalog::take_declared_streams()? {
         transaction::with(|t| t.peers_changed = true);
     }
-    let waited_for = catalog::staged_streams(true)?;
-    for declared in catalog::declared_without_table()? {
+    let lacking = catalog::declared_without_table()?;
+    let waited_for = if lacking.is_empty() { Default::default() } else { catalog::staged_streams(true)? };
+    for declared in lacking {
         // gundb never declares an invalid name. A stream with imported events gets its table in any case.
         let has_come = waited_for.contains(&StreamId::of_name(&declared.name));
         // The declaration of a table's scopes may itself wait for the first of them.

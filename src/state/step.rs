@@ -1,22 +1,43 @@
 //! The step of the schema that this transaction is making or running.
 
+use crate::pg::parser::Statement;
 use gundb_core::migration::Shape;
+use gundb_core::migration::objects::Objects;
+use gundb_core::{Clock, Hlc, as_text};
 use pgrx::pg_sys::Oid;
 use serde::{Deserialize, Serialize};
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
+use std::rc::Rc;
 
 /// Statements that begin under the same settings. What one of them sets lasts until the last has run.
-#[derive(Serialize, Deserialize)]
+#[derive(Serialize, Deserialize, Clone, Default)]
 pub struct Part {
     pub settings: BTreeMap<String, String>,
     pub statements: Vec<String>,
+    /// The time at which a script that writes tracked tables had ended at the author.
+    #[serde(with = "as_text::optional", default, skip_serializing_if = "Option::is_none")]
+    pub ended: Option<Hlc>,
+    /// The own streams of those tables; None if they are not known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub written: Option<Vec<String>>,
+}
+
+/// The roles at the author for which a follower's owner stands.
+#[derive(Serialize, Deserialize, Clone)]
+pub struct Roles {
+    /// The owners of the tracked tables.
+    pub owners: Vec<String>,
+    /// The roles that have their rights.
+    pub trusted: Vec<String>,
 }
 
 /// A table of the application.
 pub struct ShapedTable {
     pub oid: Oid,
     pub name: String,
+    /// The stream that follows from its name.
+    pub stream: String,
     pub shape: Shape,
 }
 
@@ -27,15 +48,80 @@ pub struct NamedRange {
     pub bounds: String,
 }
 
+/// The author's tables before the first statement of a step.
+pub struct Before {
+    pub tables: Vec<ShapedTable>,
+    /// The tracked ones, each with its own stream.
+    pub tracked: Vec<(Oid, String)>,
+    pub hidden: Vec<NamedRange>,
+    /// The events that the author held.
+    pub held: Clock,
+    /// The tracked tables that the step has dropped since.
+    pub dropped: Vec<DroppedTable>,
+}
+
+pub struct DroppedTable {
+    pub table: Oid,
+    /// The tables that existed when it was dropped.
+    pub others: Vec<Oid>,
+    /// True once it is decided which stream the next table of its name gets.
+    pub is_settled: bool,
+}
+
+/// The DDL of a transaction since it last changed between shared and local statements.
+pub struct Segment {
+    pub is_local: bool,
+    pub before: Rc<Objects>,
+}
+
+/// The acts of the running statement of a script.
+#[derive(Default)]
+pub struct StatementActs {
+    /// Tables that may have got new rows.
+    pub inserted: Vec<Oid>,
+    pub has_called_once: bool,
+    /// True if it has created a table with the rows of a query.
+    pub has_filled: bool,
+}
+
+/// A row for which a script has made an event.
+pub struct ChangedRow {
+    pub table: u32,
+    pub stream: String,
+    pub key: String,
+    pub is_insert: bool,
+}
+
 #[derive(Default)]
 pub struct Draft {
+    /// The number that the events of its rows get; None while the transaction is no step.
+    pub number: Option<u32>,
     pub parts: Vec<Part>,
-    /// All tables before the first statement.
-    pub before: Option<Vec<ShapedTable>>,
+    pub before: Option<Before>,
     /// Tables whose rows were written while DDL was being recorded. One may be a framework's list of migrations.
     pub written: Vec<Oid>,
+    /// True if one is, and this site is the author.
+    pub has_written_list: bool,
+    pub statement: StatementActs,
+    /// The first changed rows, while they are watched.
+    pub changed: Option<Vec<ChangedRow>>,
     /// Ranges whose partitions were empty when they left.
     pub emptied: Vec<NamedRange>,
+    /// True if a partition was detached concurrently. That gives it a constraint which it does not get at followers.
+    pub has_detached: bool,
+    pub segment: Option<Segment>,
+    /// The objects that ended segments have changed, each with true if it existed before.
+    pub shared_objects: BTreeMap<String, bool>,
+    pub local_objects: BTreeMap<String, bool>,
+}
+
+impl Draft {
+    /// Maximum rows in `changed`.
+    const CHANGED_MAX: usize = 100_000;
+
+    pub fn note_changed(&mut self, row: impl Fn() -> ChangedRow) {
+        self.changed.iter_mut().filter(|all| all.len() < Self::CHANGED_MAX).for_each(|all| all.push(row()));
+    }
 }
 
 /// The site at which a script runs.
@@ -47,6 +133,24 @@ pub enum Runner {
 
 thread_local! {
     static RUNNING: Cell<Option<Runner>> = const { Cell::new(None) };
+    /// The roles of the entry that this process runs; None if its author has not sent them.
+    static ROLES: RefCell<Option<Roles>> = const { RefCell::new(None) };
+}
+
+pub fn set_roles(roles: Option<Roles>) {
+    ROLES.set(roles);
+}
+
+/// Returns whether a role has the rights of the tables' owner at the author, if that is known.
+pub fn is_trusted(role: &str) -> Option<bool> {
+    ROLES.with_borrow(|roles| roles.as_ref().map(|roles| roles.trusted.iter().any(|one| one == role)))
+}
+
+/// Lets a follower's owner stand for the author's in a statement.
+pub fn fit_roles(statement: Statement) {
+    let owners = ROLES.with_borrow(|roles| roles.as_ref().map(|roles| roles.owners.clone())).unwrap_or_default();
+    // Default privileges of an unknown role may be the owner's, and to narrow those does no harm.
+    statement.replace_roles(&owners, |role| is_trusted(role).unwrap_or(statement.revokes()));
 }
 
 /// Returns None outside of a script.

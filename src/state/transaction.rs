@@ -12,7 +12,7 @@ use crate::state::changes::{Changes, Savepoint};
 use crate::state::deferred::DeferredWork;
 use crate::state::event_cache::EventCache;
 use crate::state::shared::{self, Database};
-use crate::state::step::Draft;
+use crate::state::step::{ChangedRow, Draft};
 use crate::state::{epoch_cache, lane_heads, writers};
 use gundb_core::{Chain, Clock, Hlc, Lane, SiteId};
 use pgrx::pg_sys;
@@ -512,4 +512,14 @@ fn prepare() -> Result<()> {
                  event twice.",
             ),
     ))
+}
+
+/// Begins to collect the rows for which the step makes events, unless that is going on.
+pub fn watch_changes() {
+    with(|t| _ = t.step.get_or_insert_default().changed.get_or_insert_default());
+}
+
+/// Ends that, and returns the rows.
+pub fn take_changes() -> Vec<ChangedRow> {
+    with(|t| t.step.as_mut()?.changed.take()).unwrap_or_default()
 }

@@ -22,7 +22,7 @@ use crate::tracking::row_change::RowChange;
 use crate::tracking::scopes::children;
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::unfinished::{are_written, unfinished_tables};
-use crate::tracking::{blank, commit_trigger, first, merge, reach, refusal, rows};
+use crate::tracking::{blank, commit_trigger, first, later, merge, reach, refusal, rows};
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::ffi::CStr;
 use std::rc::Rc;
@@ -75,7 +75,7 @@ fn truncate(table: Oid) -> Result<()> {
     let root = if catalog::is_tracked(table)? { table } else { partition::root(table)? };
     // A partition that was dumped by itself has only this trigger.
     let Some(tracked) = table::find(root)? else { return Ok(()) };
-    blank::before_write(&tracked)?;
+    blank::before_write(&tracked).and_then(|()| later::refuse_truncate(root))?;
     Partition::within(root, table)?.map_or(Ok(()), |partition| refusal::refuse_detaching(table, &partition))?;
     if !partition::is_partitioned(table) {
         rows::delete_all(table, &*first::reread(&tracked)?)?;

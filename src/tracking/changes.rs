@@ -11,6 +11,7 @@ use crate::pg::boundary::{check_interrupts, warning_with_hint};
 use crate::settings;
 use crate::state::changes::{First, Origin, TableChanges};
 use crate::state::partitions::Tid;
+use crate::state::step::ChangedRow;
 use crate::state::transaction;
 use crate::tracking::content::{Before, Content, Row};
 use crate::tracking::moves::mover::Move;
@@ -388,8 +389,15 @@ impl<'a> Writer<'a> {
         // SAFETY: a row of the table.
         let appender = unsafe { self.appenders.of_row(self.tracked, row)? };
         appender.set_context(changes.context(number))?;
-        if event.kind != INSERTED && transaction::with(|t| t.changes.is_act()) {
+        let (is_act, step) = transaction::with(|t| (t.changes.is_act(), t.step.as_ref().and_then(|step| step.number)));
+        if event.kind != INSERTED && is_act {
             appender.mark(&mut event);
+        }
+        if let Some(step) = step {
+            appender.note_step(&mut event, step);
+            let (table, is_insert) = (self.tracked.table.to_u32(), event.kind == INSERTED);
+            let row = || ChangedRow { table, stream: appender.stream.name.clone(), key: event.key.clone(), is_insert };
+            transaction::with(|t| t.step.iter_mut().for_each(|step| step.note_changed(row)));
         }
         if event.id.is_some() {
             appender.note(&mut event, PAIRED, Json::Bool(true));

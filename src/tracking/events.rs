@@ -102,6 +102,15 @@ impl Appender {
         }
     }
 
+    /// Notes in an event the step of the schema that makes it.
+    pub fn note_step(&self, event: &mut RowEvent, step: u32) {
+        self.note(
+            event,
+            gundb_core::tracked::STEP,
+            Json::parse(&step.to_string(), Limits::default()).unwrap_or(Json::Null),
+        );
+    }
+
     /// Adds a member to an event's meta.
     pub fn note(&self, event: &mut RowEvent, name: &str, value: Json) {
         let mut members = match Json::parse(event.meta.as_ref().unwrap_or(&self.meta), Limits::default()) {

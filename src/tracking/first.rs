@@ -136,7 +136,8 @@ pub fn decide(tracked: &Tracked, origin: SiteId) -> Result<u64> {
     publish(tracked, origin, proposals)?;
     let tracked = reread(tracked)?;
     let written = sync::write_unspoken(&tracked, &decided, ANYTHING_ELSE)?;
-    mark_fresh(&tracked, tracked.columns.iter().filter(|column| decided.contains(&column.property))).map(|()| written)
+    mark_fresh(&tracked, tracked.columns.iter().filter(|column| decided.contains(&column.property)))
+        .map(|()| written.values().map(|keys| keys.len() as u64).sum())
 }
 
 /// Returns the commonest value of a column among the rows whose events do not speak of it. A value of one row alone is

@@ -15,7 +15,7 @@ use crate::tracking::table::{self, Tracked};
 use crate::tracking::told::{key_texts, text_for};
 use gundb_core::health::{Code, Problem};
 use gundb_core::quantity;
-use gundb_core::tracked::{Change, Loss};
+use gundb_core::tracked::{Change, Doubt, Loss};
 use pgrx::pg_sys::AccessShareLock;
 
 /// Maximum rows of a problem for which it has commands.
@@ -93,6 +93,26 @@ fn problem(tracked: &Tracked, Losses { loss, rows: count, .. }: &Losses) -> Resu
             );
             warning(Code::DroppedColumnWritten, message, "kind = 'dropped'")
                 .advise("Carry these values over if they matter, and drop the column at all sites.")
+        }
+        Loss::OfStep(step, doubt) => {
+            let message = match doubt {
+                Doubt::Concurrent => {
+                    format!("Step {step} has changed {rows} of {label} that another site wrote meanwhile.")
+                }
+                Doubt::PassedOver => format!(
+                    "Step {step} ran late at a follower, and left out {rows} of {label} that may need it, because of later writes."
+                ),
+                Doubt::Inserted => {
+                    format!(
+                        "Step {step} ran late at a follower, and inserted {rows} into {label}, perhaps for later writes."
+                    )
+                }
+                Doubt::Numbered => format!(
+                    "Step {step} has added a serial column to {label}, and given {rows} of a follower numbers that others may have."
+                ),
+            };
+            warning(Code::StepMissedWrite, message, "kind = 'overlap'")
+                .advise("Compare them with the script in gundb.migration, and correct them at one site.")
         }
         Loss::AfterCut => {
             let message = format!(

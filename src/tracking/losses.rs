@@ -38,6 +38,10 @@ pub fn add<'h>(histories: &'h Histories, key: &str, history: &'h History, all: &
     let mut found = Vec::from_iter(numbers.into_iter().map(number));
     found.extend(history.double_moves().into_iter().map(|one| (one, Loss::DoubleMove)));
     found.extend(histories.cut.iter().flat_map(|cut| history.stragglers(cut)).map(|one| (one, Loss::AfterCut)));
+    let is_quiet = |property: &str| {
+        tracked.column(property).is_some_and(|column| column.is_time || tracked.is_quiet(&column.declared))
+    };
+    found.extend(history.beside_steps(is_quiet));
     for column in histories.dropped {
         let lost = history.lost_to_drop(&column.property, |write| column.has_missed(histories.stream.id, write));
         found.extend(lost.into_iter().map(|one| (one, Loss::ToDroppedColumn(column.property.clone()))));

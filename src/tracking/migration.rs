@@ -5,16 +5,21 @@
 use crate::catalog::{self, RowEvent};
 use crate::error::{Error, Failure, Result, state};
 use crate::pg::boundary;
+use crate::state::step::{self, Runner};
+use crate::state::transaction;
 use crate::tracking::column::Column;
 use crate::tracking::content::{Before, Content, Row};
 use crate::tracking::conversion::{loses, shown};
 use crate::tracking::first::{self, Proposals};
+use crate::tracking::later;
 use crate::tracking::partitions::hidden;
 use crate::tracking::statement::Statement;
+use crate::tracking::table::Part;
 use crate::tracking::table::Tracked;
 use crate::tracking::told::{ANYTHING_ELSE, ExpectedRow, own_text, told};
 use crate::tracking::{defaults, merge, sync};
 use gundb_core::SiteId;
+use gundb_core::tracked::Doubt;
 use gundb_core::tracked::UPDATED;
 use pgrx::pg_sys;
 use std::collections::BTreeMap;
@@ -51,11 +56,23 @@ pub fn share_columns(before: &Tracked, now: &Tracked, origin: SiteId) -> Result<
         merge::rewrite_all(&now, Some(&replaced))?;
     }
     // This comes first, since a row that is written again gets the first value in place of its own.
-    sync::write_unspoken(&now, &varying, ANYTHING_ELSE)?;
+    let written = sync::write_unspoken(&now, &varying, ANYTHING_ELSE)?;
+    doubt_numbers(&now, &varying, written)?;
     if !known.is_empty() {
         merge::rewrite_spoken(&now, &known)?;
     }
     first::mark_fresh(&now, now.all_columns().filter(is_new))
+}
+
+/// Marks the rows that a follower has numbered by a new sequence. It has counted from 1, as the author has.
+fn doubt_numbers(tracked: &Tracked, properties: &[String], written: BTreeMap<Part, Vec<String>>) -> Result<()> {
+    let step = transaction::with(|t| t.step.as_ref()?.number).filter(|_| step::running() == Some(Runner::Follower));
+    let Some(step) = step.filter(|_| !written.is_empty()) else { return Ok(()) };
+    let is_new = |name: &str| tracked.columns.iter().any(|it| it.name == name && properties.contains(&it.property));
+    if !catalog::sequences_of(tracked.table)?.iter().any(|sequence| is_new(&sequence.column)) {
+        return Ok(());
+    }
+    written.into_iter().try_for_each(|(part, keys)| later::mark(&tracked.with_part(part), &keys, step, Doubt::Numbered))
 }
 
 /// The relation of a value after ALTER TYPE to the value of its event.

@@ -32,7 +32,7 @@
 //! | `ddl`, `statement`, `migration` | migrations of the schema: what they may do, and the values that they give |
 //! | `part`, `scopes` | a table's rows in one stream; the streams of scopes, their rights, and children |
 //! | `partitions` | partitions that come and go; hidden ranges |
-//! | `once` | migrations of data |
+//! | `once`, `later` | migrations of data; the rows that a follower's script leaves alone |
 //! | `undo`, `forget` | reverts, applied to the table; orders to forget a row |
 //! | `untracked` | tables that are no longer tracked, and may have forgotten rows |
 //! | `past`, `inspect` | earlier states; checks |
@@ -76,6 +76,7 @@ mod join;
 mod key;
 pub mod key_guard;
 pub mod keys;
+pub mod later;
 mod ledger;
 pub mod links;
 mod lookup;

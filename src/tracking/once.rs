@@ -6,6 +6,7 @@ use crate::error::{Error, Result, state};
 use crate::pg::call::ret;
 use crate::pg::spi::{self, Mode};
 use crate::pg::{advisory, boundary, guc};
+use crate::state::transaction;
 use crate::tracking::options::home;
 use crate::{catalog, sql_function};
 use gundb_core::health::{Code, Problem};
@@ -32,6 +33,7 @@ sql_function! {
             boundary::notice(format!("migration \"{name}\" has already run at {site}, skipping"))?;
             return Ok(ret::bool(false));
         }
+        transaction::with(|t| t.step.iter_mut().for_each(|step| step.statement.has_called_once = true));
         if let Some(statement) = call.text(1) {
             let _away = home::away();
             spi::connect_as_caller(|spi| spi.run_once(statement, Mode::Write).map(drop))?;

@@ -122,10 +122,15 @@ pub fn write(tracked: &Tracked, anyway: &[String]) -> Result<u64> {
 }
 
 /// Appends events for the rows that have another value than the first in these columns, although no event speaks of
-/// them. `otherwise` stands for a first value that does not exist. Returns the number of events.
-pub fn write_unspoken(tracked: &Tracked, properties: &[String], otherwise: &str) -> Result<u64> {
+/// them. `otherwise` stands for a first value that does not exist. Returns the keys of those rows.
+pub fn write_unspoken(
+    tracked: &Tracked,
+    properties: &[String],
+    otherwise: &str,
+) -> Result<BTreeMap<Part, Vec<String>>> {
+    let mut written = BTreeMap::<_, Vec<_>>::new();
     if properties.is_empty() {
-        return Ok(0);
+        return Ok(written);
     }
     appending_for_each_key(tracked, |content, key, row, history| {
         let Some((row, spoken)) = row.zip(history.row()) else { return Ok(None) };
@@ -136,8 +141,12 @@ pub fn write_unspoken(tracked: &Tracked, properties: &[String], otherwise: &str)
         let before: ExpectedRow = tracked.columns.iter().map(first).collect();
         // SAFETY: a row of the table.
         let data = unsafe { content.data(Before::Expected(&before), row)? };
+        if data.is_some() {
+            written.entry(content.tracked.part.clone()).or_default().push(key.to_owned());
+        }
         Ok(data.map(|data| RowEvent::new(UPDATED, key.to_owned(), data)))
-    })
+    })?;
+    Ok(written)
 }
 
 /// Like [`each_key`] as of now, and appends the events that `found` returns. Returns their number.

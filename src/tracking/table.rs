@@ -96,7 +96,7 @@ pub struct Description {
 /// A column that this site has had.
 pub struct DroppedColumn {
     pub property: String,
-    /// As in [`catalog::column_drops`].
+    /// The meaning is that of [`catalog::column_drops`].
     drops: Vec<(SiteId, Clock)>,
 }
 

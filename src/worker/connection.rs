@@ -47,6 +47,8 @@ pub struct PeerConnection {
     /// Status changes that are not written yet; `has_note` says whether there are any.
     note: PeerStatusUpdate,
     has_note: bool,
+    /// True until the note with the peer's hello is taken.
+    pub has_new_hello: bool,
     /// True while somebody waits until everything is exchanged.
     is_awaited: bool,
     /// True if everything was exchanged at the last check.
@@ -94,6 +96,7 @@ impl PeerConnection {
             inquiry: None,
             redial: Redial::now(),
             has_note: false,
+            has_new_hello: false,
             is_awaited: false,
             is_quiet: false,
             due_ms: None,
@@ -374,6 +377,7 @@ impl PeerConnection {
             // Recorded also before everything is exchanged, so that a site that catches up shows its progress.
             let holds = self.session.peer_has();
             self.noted().holds = holds;
+            self.has_new_hello = true;
         }
         Ok(())
     }
@@ -567,6 +571,7 @@ impl PeerConnection {
 
     /// Takes the status changes to write.
     pub fn take_note(&mut self) -> Option<PeerStatusUpdate> {
+        self.has_new_hello = false;
         if !core::mem::take(&mut self.has_note) {
             return None;
         }

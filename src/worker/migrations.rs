@@ -4,6 +4,7 @@ use crate::apply;
 use crate::catalog::{self, OutstandingStep, SchemaNote, StepFailure};
 use crate::error::Result;
 use crate::log::{restore, run};
+use crate::migration::accept;
 use crate::migration::plan::{Duty, Job, Plan, are_entries_coming};
 use crate::migration::status::{Report, State};
 use crate::state::place::{Standing, standing};
@@ -15,7 +16,7 @@ use gundb_core::sync::filter::{SCHEMA_STREAM, SYSTEM_STREAM};
 use std::time::{Duration, Instant};
 
 /// Time between a definition and the next look, and after a look that has failed.
-const SOON: Duration = Duration::from_millis(500);
+pub const SOON: Duration = Duration::from_millis(500);
 /// Interval between looks while the site is not done. Roles and tables change without an event.
 const WHILE_OPEN: Duration = Duration::from_secs(5);
 const WHILE_DONE: Duration = Duration::from_secs(600);
@@ -62,7 +63,8 @@ impl Migrations {
         if streams.iter().any(|name| name == SCHEMA_STREAM) {
             self.look_at = Some(now);
         } else if streams.iter().any(|name| name == SYSTEM_STREAM) {
-            self.look_at = self.look_at.map(|at| at.min(now + SOON));
+            // It may be the report of a first follower.
+            self.look_at = Some(self.look_at.map_or(now + SOON, |at| at.min(now + SOON)));
         }
     }
 
@@ -84,7 +86,7 @@ impl Migrations {
     /// Returns the time of the next look.
     fn act(&mut self, Look { job, has_failure, is_lifted, may_start, pause }: Look) -> Result<Option<Instant>> {
         if is_lifted {
-            transaction(apply::retry)?;
+            transaction(apply::retry_after_step)?;
         }
         let now = Instant::now();
         let mut look_at = pause.map(|pause| now + pause);
@@ -173,8 +175,9 @@ fn look(ended: Option<StepFailure>, is_running: bool) -> Result<Look> {
     if is_final && (report.state != State::Waiting || report.problem.is_some() && report.position.is_some()) {
         report.publish(plan.role.own)?;
     }
+    let has_begun = is_final && accept::keep_up(&plan)?;
     let pause = match report.state {
-        _ if !may_start || matches!(duty, Duty::Wait(_)) => SOON,
+        _ if has_begun || !may_start || matches!(duty, Duty::Wait(_)) => SOON,
         State::Done | State::Unknown if is_final => WHILE_DONE,
         _ => WHILE_OPEN,
     };
@@ -192,7 +195,9 @@ fn update_mark(plan: &Plan, duty: &Duty, mark: Option<OutstandingStep>) -> Resul
     {
         return Ok(false);
     }
-    let new = (matches!(duty, Duty::Run(_) | Duty::Stop(_) | Duty::Held) && plan.is_behind()).then_some(open);
+    let new = ((matches!(duty, Duty::Run(_) | Duty::Stop(_) | Duty::Held) || plan.progress.is_some())
+        && plan.is_behind())
+    .then_some(open);
     if new != mark {
         OutstandingStep::replace(mark, new)?;
     }

@@ -230,7 +230,12 @@ fn work(mine: &Database) -> Result<bool> {
             orphans.news(now, &streams);
             deferred.news(mine, now, streams.iter().any(|name| name == SYSTEM_STREAM));
         }
-        let steps_in = migrations.run_due(now, mine.peers_generation())?;
+        // A hello may tell of events that a step must wait for.
+        let steps_in = if peers.has_new_hello() {
+            Some(migrations::SOON)
+        } else {
+            migrations.run_due(now, mine.peers_generation())?
+        };
         deferred.run_due(mine)?;
         let tables_in = waiting_tables.run_due(mine.peers_generation())?;
         let keys_in = key_blocks.run_due(mine.peers_generation())?;

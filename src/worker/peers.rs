@@ -283,6 +283,11 @@ impl Peers {
         Ok(true)
     }
 
+    /// Returns true if `gundb.peer_state` lacks what a peer has said that it holds.
+    pub fn has_new_hello(&self) -> bool {
+        self.connections.values().any(|connection| connection.has_new_hello)
+    }
+
     fn note(&mut self, mine: &Database, now: Instant) -> Result<()> {
         // An exchange that ended before a call of `sync_now` must not count as its answer.
         let synced_at @ Some(_) = mine.time_after_syncs(self.syncs) else { return Ok(()) };

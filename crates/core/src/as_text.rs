@@ -16,17 +16,19 @@ pub fn deserialize<'de, T: FromStr<Err: Display>, D: Deserializer<'de>>(deserial
 }
 
 /// Such a value that may be missing.
-pub(crate) mod optional {
+pub mod optional {
     use std::fmt::Display;
     use std::str::FromStr;
 
     use serde::de::Error;
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+    /// Writes the text, or null.
     pub fn serialize<T: Display, S: Serializer>(value: &Option<T>, serializer: S) -> Result<S::Ok, S::Error> {
         value.as_ref().map(T::to_string).serialize(serializer)
     }
 
+    /// Reads the text, or null.
     pub fn deserialize<'a, T: FromStr<Err: Display>, D: Deserializer<'a>>(from: D) -> Result<Option<T>, D::Error> {
         Option::<String>::deserialize(from)?.map(|text| text.parse().map_err(Error::custom)).transpose()
     }

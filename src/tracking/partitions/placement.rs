@@ -67,6 +67,16 @@ pub fn is_hidden(tracked: &Tracked, key: &str) -> Result<bool> {
     Ok(tracked.is_partitioned && of_key(tracked, key)? == Placement::Hidden)
 }
 
+/// Returns true if the row of a key is hidden, and lies in the range with these bounds.
+pub fn is_hidden_by(tracked: &Tracked, key: &str, bounds: &str) -> Result<bool> {
+    let test = |row: &Row, placement| match hidden::ranges(tracked)?.iter().find(|one| one.range.bounds == bounds) {
+        // SAFETY: the row has the key's columns.
+        Some(one) if placement == Placement::Hidden => unsafe { one.condition.holds_for(&row.values, &row.nulls) },
+        _ => Ok(false),
+    };
+    Ok(with_table(tracked.table, |_| with_key(tracked, key, test))? == Some(true))
+}
+
 /// Returns whether the row of a key belongs in a partition of any level.
 pub fn is_within(tracked: &Tracked, key: &str, table: Oid) -> Result<bool> {
     // Reading the key runs the checks of its domains.

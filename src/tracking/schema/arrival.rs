@@ -15,7 +15,7 @@ const PATIENCE_MS: i64 = 3_000;
 /// Waits until the histories of these tables are stored, for as long as the worker makes progress.
 pub fn await_histories<'a>(tables: impl Iterator<Item = &'a SchemaTable>) -> Result<()> {
     for table in tables {
-        if catalog::staged_count()? == 0 {
+        if !catalog::staged_left()?.is_any {
             break;
         }
         let stream = stream_for(catalog::stream_name_of_table(table.oid)?)?;

@@ -142,6 +142,9 @@ codes! {
     StepFailed = "step_failed", "A step of the schema cannot run";
     StepWaiting = "step_waiting", "The site waits for its schema";
     SchemaDiffers = "schema_differs", "Tables differ from those of the schema's author";
+    SchemaUnrecorded = "schema_unrecorded", "The schema has changed at its author without a step";
+    StepMissedWrite = "step_missed_write", "A step of the schema may not have done to a row what was meant";
+    RemovedTableWritten = "removed_table_written", "A step has removed a table or partition that was still written";
     FollowerStuck = "follower_stuck", "Another site does not keep up with the schema";
 
     // Conflicts that an application must know of.

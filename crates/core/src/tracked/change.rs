@@ -7,7 +7,10 @@ use uuid::Uuid;
 use super::cut::Carried;
 use super::moves::Departure;
 use super::row::number;
-use super::{ACT, ADD, AUTHOR, CARRIED, CLASH, CLOSES, DELETED, INSERTED, LATE, PAIRED, SEEN, UPDATED, WAS, YIELDED};
+use super::{
+    ACT, ADD, AUTHOR, CARRIED, CLASH, CLOSES, DELETED, DOUBT, Doubt, INSERTED, LATE, PAIRED, SEEN, STEP, UPDATED, WAS,
+    YIELDED,
+};
 use crate::clock::Clock;
 use crate::decimal::Decimal;
 use crate::fold::{Causality, EventPosition, REVERTED};
@@ -39,6 +42,10 @@ pub struct Change {
     pub departure: Option<Departure>,
     /// True for the delete or insert of a move, if [its id leads to the other](super::other_half).
     pub is_paired: bool,
+    /// The step of the schema that has made the change.
+    pub step: Option<u32>,
+    /// Set in the update by which a step asks a person to look at the row.
+    pub doubt: Option<Doubt>,
     /// The site that wrote the event, or its original.
     pub(super) author: SiteId,
     /// Positions of later events with the same id.
@@ -120,6 +127,8 @@ impl Change {
         let is_marked = member(ACT).is_some_and(|json| *json == Json::Bool(true));
         let departure = meta.filter(|_| action == Action::Delete).and_then(Departure::read);
         let is_paired = meta.is_some() && [INSERTED, DELETED].contains(&kind) && member(PAIRED).is_some();
+        let step = member(STEP).and_then(|json| json.to_string().parse().ok());
+        let doubt = step.and_then(|_| Doubt::named(text(&*member(DOUBT)?)?));
         let (author, others) = (member(AUTHOR).and_then(|json| text(&json)?.parse().ok()).unwrap_or(mark.site), vec![]);
         Change {
             id,
@@ -132,6 +141,8 @@ impl Change {
             closes,
             departure,
             is_paired,
+            step,
+            doubt,
             author,
             others,
             late_since,
@@ -145,6 +156,11 @@ impl Change {
             Action::Insert(write) | Action::Update(write) => Some(write),
             _ => None,
         }
+    }
+
+    /// Returns true for an update that only says something in its meta.
+    pub fn is_empty_update(&self) -> bool {
+        matches!(&self.action, Action::Update(write) if *write == Write::default())
     }
 
     /// Returns true if the author's site held the other event.
@@ -172,7 +188,11 @@ impl Change {
 
     /// Returns true if the change can only be in conflict with a concurrent one, and closes no conflict.
     pub fn is_plain(&self) -> bool {
-        self.late_since.is_none() && self.clash.is_none() && self.action != Action::Revert && !self.closes
+        self.late_since.is_none()
+            && self.clash.is_none()
+            && self.action != Action::Revert
+            && !self.closes
+            && self.doubt.is_none()
     }
 
     /// Returns true if the author's row showed the other event too.

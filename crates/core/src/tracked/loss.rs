@@ -37,6 +37,33 @@ pub enum Loss {
     ToDroppedColumn(String),
     /// A write has come after its time was closed by a cut, so it may have replaced later ones, or count twice.
     AfterCut,
+    /// The step of the schema with this number may not have done to the row what its author meant.
+    OfStep(u32, Doubt),
+}
+
+/// The reason for which a row may not be as a step's author meant it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Doubt {
+    /// A write is concurrent with the step's change.
+    Concurrent,
+    /// A follower has passed over the row because of a later write.
+    PassedOver,
+    /// A follower has inserted the row while it held later writes.
+    Inserted,
+    /// A follower has numbered the row by a new sequence, of which it had no keys yet.
+    Numbered,
+}
+
+impl Doubt {
+    /// Returns the word for it in events.
+    pub fn name(self) -> &'static str {
+        ["concurrent", "passed over", "inserted", "numbered"][self as usize]
+    }
+
+    pub(super) fn named(name: &str) -> Option<Doubt> {
+        [Doubt::PassedOver, Doubt::Inserted, Doubt::Numbered].into_iter().find(|doubt| doubt.name() == name)
+    }
 }
 
 /// Returns false if a column is named like a reference.
@@ -124,6 +151,47 @@ impl<'c, C: Causality> History<'c, C> {
         };
         let stragglers = self.changes.iter().filter(is_straggler);
         self.unclosed(&fold, stragglers.map(|one| RowConflict::of_whole(ConflictKind::Overlap, one, one)).collect())
+    }
+
+    /// Returns, as overlaps, the doubts that steps have noted, and the updates that are concurrent with a step's change.
+    /// Such an update is none if the step has changed the row again after it. Times, and columns of which `is_quiet`
+    /// holds, do not count.
+    pub fn beside_steps(&self, is_quiet: impl Fn(&str) -> bool) -> Vec<(RowConflict<'_>, Loss)> {
+        if self.changes.iter().all(|change| change.step.is_none()) {
+            return Vec::new();
+        }
+        let fold = self.fold();
+        let matters = |change: &&Change| {
+            let counts = |(column, value): &(String, Json)| !is_quiet(column) && !is_time(column, value, change);
+            !fold.is_reverted(change)
+                && match &change.action {
+                    Action::Update(write) => {
+                        write.values.iter().any(counts) || write.amounts.iter().any(|it| !is_quiet(&it.0))
+                    }
+                    action => *action == Action::Delete && change.step.is_some(),
+                }
+        };
+        let (steps, writes): (Vec<_>, Vec<_>) = self.changes.iter().filter(matters).partition(|it| it.step.is_some());
+        let knew = |one: &Change, other: &Change| one.knew_of(other, self.causality);
+        let is_gone = fold.lives.is_empty();
+        let mut found = Vec::new();
+        for step in steps.iter().filter(|step| !is_gone || step.action == Action::Delete) {
+            let is_missed = |write: &&&Change| {
+                !knew(write, step) && !steps.iter().any(|again| again.step == step.step && knew(again, write))
+            };
+            found.extend(
+                writes.iter().filter(is_missed).map(|write| RowConflict::of_whole(ConflictKind::Overlap, step, write)),
+            );
+        }
+        let doubts =
+            self.changes.iter().filter(|change| change.doubt.is_some() && !is_gone && !fold.is_reverted(change));
+        found.extend(doubts.map(|change| RowConflict::of_whole(ConflictKind::Overlap, change, change)));
+        let loss = |step: &Change| Loss::OfStep(step.step.unwrap_or_default(), step.doubt.unwrap_or(Doubt::Concurrent));
+        self.unclosed(&fold, found)
+            .into_iter()
+            .map(|one| (loss(one.winner), one))
+            .map(|(loss, one)| (one, loss))
+            .collect()
     }
 
     /// Returns a move's delete as a conflict with itself, unless that is closed.

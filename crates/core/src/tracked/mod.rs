@@ -63,7 +63,7 @@ pub use cut::{Carried, Cut};
 pub use history::{History, Patch};
 pub use layout::{FirstValues, Layout, Layouts};
 pub use lineage::{Lineage, Membership};
-pub use loss::{Loss, is_named_like_amount};
+pub use loss::{Doubt, Loss, is_named_like_amount};
 pub use moves::{Departure, other_half, paired_ids};
 pub use overlap::{Weight, is_time_of_writing};
 pub use overwrite::Overwrite;
@@ -118,6 +118,10 @@ pub const BECAME: &str = "gundb.became";
 pub const MOVED: &str = "gundb.moved";
 /// Member of the meta of both events of a move: their ids [differ only in the last bit](other_half).
 pub const PAIRED: &str = "gundb.paired";
+/// Member of an event's meta: the number of the step of the schema in whose transaction it was written.
+pub const STEP: &str = "gundb.step";
+/// Member of the meta of an update without values: the [`Doubt`] that a step has about the row.
+pub const DOUBT: &str = "gundb.doubt";
 /// Member of the meta of an event that was copied into a scope: the site that wrote the original.
 pub const AUTHOR: &str = "gundb.author";
 

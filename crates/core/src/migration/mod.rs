@@ -3,6 +3,12 @@
 //! Invariants: only an entry of the author is ever returned for running. A step's id is the hash of its head, which
 //! names the step before it, so no other site can change the ancestors of a step.
 
+pub mod lists;
+mod moment;
+pub mod objects;
+
+pub use moment::Moment;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
@@ -95,6 +101,21 @@ impl Entry {
 /// Returns the hash by which entries refer to a text.
 pub fn hash(text: &str) -> Uuid {
     Uuid::from_bytes(blake3::hash(text.as_bytes()).as_bytes().first_chunk().copied().unwrap_or_default())
+}
+
+/// Returns the steps that lead to a position, the first one first, also those of earlier authors. A replacement by
+/// `author` stands in for a step that is not held.
+pub fn ancestors(entries: &[Entry], author: SiteId, position: Position) -> Vec<&Entry> {
+    let replacements =
+        entries.iter().filter(|it| it.site == author && matches!(it.head.kind, Kind::Replacement { .. }));
+    let steps = replacements.chain(entries.iter().filter(|entry| entry.head.kind == Kind::Step));
+    let by_position = BTreeMap::from_iter(steps.map(|entry| ((entry.position().number, entry.position().id), entry)));
+    let leading_to = |position: Position| by_position.get(&(position.number, position.id)).copied();
+    let earlier =
+        |entry: &&Entry| leading_to(entry.head.after).filter(|it| it.head.after.number < entry.head.after.number);
+    let mut line = Vec::from_iter(std::iter::successors(leading_to(position), earlier));
+    line.reverse();
+    line
 }
 
 /// The next move of a site.
@@ -257,6 +278,14 @@ mod tests {
         assert_eq!(next(&[&two, &one, &one], Some(&one)), "Run(2)");
         assert_eq!(next(&[&two, &one, &two], Some(&two)), "Nothing");
         assert_eq!(next(&[&two, &Entry { site: SHOP, ..one }], None), "Missing(1)");
+    }
+
+    #[test]
+    fn ancestors_include_the_steps_of_an_earlier_author_and_no_rivals() {
+        let (one, rival) = (entry(1, None, Kind::Step), entry(2, None, Kind::Step));
+        let two = Entry { site: SHOP, ..entry(3, Some(&one), Kind::Step) };
+        let all = [two.clone(), rival, one];
+        assert_eq!(Vec::from_iter(ancestors(&all, SHOP, two.position()).iter().map(|it| it.head.serial)), [1, 3]);
     }
 
     #[test]

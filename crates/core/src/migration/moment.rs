@@ -1,0 +1,56 @@
+//! The time of a step, by which a follower tells the writes that its script is meant for from later ones.
+
+use std::collections::BTreeMap;
+
+use crate::tracked::{Action, Change};
+use crate::{Clock, Hlc, Run, SiteId, StreamId, happened_before};
+
+/// A step's place among the events of all sites.
+#[derive(Debug, Clone)]
+pub struct Moment {
+    /// Number of the step.
+    pub step: u32,
+    /// Its author.
+    pub author: SiteId,
+    /// The author's run.
+    pub run: Run,
+    /// The time at which the script had ended there.
+    pub hlc: Hlc,
+    /// The events of other runs that the author had seen.
+    pub context: Clock,
+    /// The times at which sites first reported the step. A follower's own is there only after a restore.
+    pub reported: BTreeMap<SiteId, Hlc>,
+    /// The follower and its present run, whose writes are never later.
+    pub here: (SiteId, Run),
+}
+
+impl Moment {
+    /// Returns true if an event was written at a site that had run the step.
+    pub fn is_later(&self, site: SiteId, run: Run, hlc: Hlc) -> bool {
+        let since = if site == self.author { Some(&self.hlc) } else { self.reported.get(&site) };
+        (site, run) != self.here && since.is_some_and(|since| hlc > *since)
+    }
+
+    /// Returns None if the script is to change a row with these changes. Otherwise it passes over the row, and the
+    /// result is true if a write may have needed the script.
+    pub fn passes_over(&self, changes: &[Change], stream: StreamId) -> Option<bool> {
+        let is_later = |change: &&Change| match &change.carried {
+            Some(carried) => carried.last > self.hlc,
+            None => {
+                change.step > Some(self.step)
+                    || self.is_later(change.mark.site, change.mark.lane.run(), change.mark.hlc)
+            }
+        };
+        let acts = |change: &&Change| !matches!(change.action, Action::Invalid(_)) && !change.is_empty_update();
+        let (later, earlier): (Vec<_>, Vec<_>) = changes.iter().filter(acts).partition(is_later);
+        let was_seen = |change: &Change| {
+            let dot = change.mark.dot(stream);
+            change.carried.is_some()
+                || happened_before(&dot, change.mark.hlc, self.author, self.run, self.hlc, &self.context)
+        };
+        let is_unseen = |change: &&Change| change.step != Some(self.step) && !was_seen(change);
+        // An earlier run of a restored follower may have begun before or after the restore.
+        let is_own = |change: &&Change| change.mark.site == self.here.0 && self.here.0 != self.author;
+        (!later.is_empty()).then(|| earlier.iter().any(is_unseen) || later.iter().any(is_own))
+    }
+}

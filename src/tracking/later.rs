@@ -1,0 +1,245 @@
+//! Makes a script mean the rows of its time at a follower: it passes over rows that were written after its step, and
+//! over scopes that this site may not write.
+//!
+//! Must hold: the triggers for that exist only within the step's transaction, and no events arrive meanwhile. Rows that
+//! may have missed the script get an event that says so.
+//!
+//! Unsafe: trigger data, tuples.
+
+use crate::catalog::{self, RowEvent, StreamTable};
+use crate::error::{Error, Result, state};
+use crate::log::heads;
+use crate::pg::scan::Visibility;
+use crate::pg::{advisory, spi};
+use crate::sql_function;
+use crate::state::step::ChangedRow;
+use crate::state::transaction;
+use crate::tracking::capture::write_all;
+use crate::tracking::content::{Content, Row, is_same};
+use crate::tracking::events::Appender;
+use crate::tracking::histories::with_histories;
+use crate::tracking::pinned::Settings;
+use crate::tracking::scopes::streams::may_write;
+use crate::tracking::table::{self, Part, Tracked};
+use gundb_core::migration::Moment;
+use gundb_core::tracked::{Doubt, UPDATED};
+use gundb_core::{Json, StreamId};
+use pgrx::pg_sys::{self, Datum, Oid};
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+/// A row by its table, stream and key.
+type Place = (u32, String, String);
+
+#[derive(Default)]
+struct Guard {
+    moment: Option<Rc<Moment>>,
+    /// The tables that were looked at, each with true if it has later writes.
+    examined: BTreeMap<u32, bool>,
+    /// The tables that have the triggers.
+    raised: BTreeSet<u32>,
+    /// The rows that were passed over, each with true if it also has a write that the step had not seen.
+    passed: BTreeMap<Place, bool>,
+    writable: BTreeMap<Part, bool>,
+    has_skipped_insert: bool,
+}
+
+thread_local! {
+    static GUARD: RefCell<Guard> = RefCell::default();
+}
+
+/// Sets the time of the statements that follow.
+pub fn set_moment(moment: Moment) -> Result<()> {
+    lower()?;
+    GUARD.with_borrow_mut(|guard| {
+        guard.moment = Some(Rc::new(moment));
+        guard.examined.retain(|_, has_later| *has_later);
+    });
+    Ok(())
+}
+
+/// Creates the triggers, before a statement that may write rows. Tables with scopes get them if `is_written` holds of
+/// their own stream.
+pub fn raise(is_written: impl Fn(&str) -> bool) -> Result<()> {
+    let Some(moment) = GUARD.with_borrow(|guard| guard.moment.clone()) else { return Ok(()) };
+    let mut tables = if catalog::keeps_losses()? { catalog::tracked_tables()? } else { Vec::new() };
+    tables.sort_by_key(|(table, _)| table.to_u32());
+    for (table, stream) in tables {
+        let known = GUARD.with_borrow(|guard| guard.examined.get(&table.to_u32()).copied());
+        if known.is_none() {
+            advisory::lock_rows(table, pg_sys::ShareLock)?;
+        }
+        let Some(tracked) = table::find(table)? else { continue };
+        let has_later = known.map_or_else(|| has_later_events(&tracked, &moment), Ok)?;
+        let is_needed = has_later || tracked.is_divided() && is_written(&stream);
+        let is_new = GUARD.with_borrow_mut(|guard| {
+            guard.examined.insert(table.to_u32(), has_later);
+            is_needed && guard.raised.insert(table.to_u32())
+        });
+        if is_new {
+            spi::as_table_owner(table, || catalog::set_pass_over(table, true))?;
+        }
+        if has_later {
+            transaction::watch_changes();
+        }
+    }
+    Ok(())
+}
+
+/// Drops the triggers, so that DDL does not meet them.
+pub fn lower() -> Result<()> {
+    for table in GUARD.with_borrow_mut(|guard| core::mem::take(&mut guard.raised)).into_iter().map(Oid::from) {
+        if table::find(table)?.is_some() {
+            spi::as_table_owner(table, || catalog::set_pass_over(table, false))?;
+        }
+    }
+    Ok(())
+}
+
+/// Ends the step. Marks the rows that a person must look at.
+pub fn finish() -> Result<()> {
+    lower()?;
+    let Guard { moment: Some(moment), passed, examined, .. } = GUARD.take() else { return Ok(()) };
+    if !examined.values().any(|has_later| *has_later) {
+        return Ok(());
+    }
+    write_all()?;
+    let mut doubts = BTreeMap::<_, Vec<_>>::new();
+    let inserted = transaction::take_changes().into_iter().filter(|row| row.is_insert);
+    for ChangedRow { table, stream, key, .. } in inserted {
+        doubts.entry((table, stream, Doubt::Inserted)).or_default().push(key);
+    }
+    let has_inserted = !doubts.is_empty();
+    for ((table, stream, key), _) in passed.into_iter().filter(|(_, has_unseen)| *has_unseen || has_inserted) {
+        doubts.entry((table, stream, Doubt::PassedOver)).or_default().push(key);
+    }
+    for ((table, stream, doubt), keys) in doubts {
+        let part = table::find(table.into())?.and_then(|tracked| tracked.part_in(&stream));
+        part.map_or(Ok(()), |part| mark(&part, &keys, moment.step, doubt))?;
+    }
+    Ok(())
+}
+
+/// Appends events that change nothing, and that health reports until they are closed.
+pub fn mark(part: &Tracked, keys: &[String], step: u32, doubt: Doubt) -> Result<()> {
+    if !is_writable(part)? {
+        return Ok(());
+    }
+    catalog::note_contested(part.table, StreamId::of_name(part.stream_name()), keys)?;
+    spi::as_table_owner(part.table, || {
+        let mut appender = Appender::open(part)?;
+        for key in keys {
+            let mut event = RowEvent::new(UPDATED, key.clone(), "{}".to_owned());
+            appender.note_step(&mut event, step);
+            appender.push_noting(event, gundb_core::tracked::DOUBT, Json::String(doubt.name().to_owned()))?;
+        }
+        appender.flush()
+    })
+}
+
+/// Raises an error if a script truncates a table that has later writes.
+pub fn refuse_truncate(table: Oid) -> Result<()> {
+    if GUARD.with_borrow(|guard| guard.examined.get(&table.to_u32()) != Some(&true)) {
+        return Ok(());
+    }
+    let label = catalog::quoted_table(table)?;
+    let message =
+        format!("cannot truncate {label}, which was written after the step. DELETE would pass over such rows");
+    Err(Error::new(state::WRONG_STATE, message).into())
+}
+
+fn has_later_events(tracked: &Tracked, moment: &Moment) -> Result<bool> {
+    let mut has_later = false;
+    for part in tracked.parts()? {
+        let name = part.stream_name().to_owned();
+        let stream = StreamTable { stream: StreamId::of_name(&name), name, table: part.stream_table()? };
+        heads::each(Some(&stream), Visibility::Latest, |_, site, lane, head| {
+            has_later |= moment.is_later(site, lane.run(), head.hlc);
+        })?;
+    }
+    Ok(has_later)
+}
+
+sql_function! {
+    /// `gundb.pass_over()`: the trigger, BEFORE INSERT, UPDATE or DELETE FOR EACH ROW.
+    fn gundb_pass_over(call) {
+        // SAFETY: `call` holds PostgreSQL's own fcinfo.
+        unsafe {
+            let context = (*call.fcinfo()).context;
+            if context.is_null() || (*context).type_ != pg_sys::NodeTag::T_TriggerData {
+                return Err(Error::new(state::WRONG_OBJECT, "this function can only be called as a trigger").into());
+            }
+            let trigger = &*context.cast::<pg_sys::TriggerData>();
+            let is_update = trigger.tg_event & pg_sys::TRIGGER_EVENT_OPMASK == pg_sys::TRIGGER_EVENT_UPDATE;
+            // Foreign keys act in that mode. To pass over a child would break them.
+            let moment = GUARD.with_borrow(|guard| guard.moment.clone()).filter(|_| !pg_sys::InNoForceRLSOperation());
+            let is_passed = moment.map_or(Ok(false), |moment| passes_over(trigger, &moment))?;
+            Ok(if is_passed { Datum::null() } else { Datum::from(if is_update { trigger.tg_newtuple } else { trigger.tg_trigtuple }) })
+        }
+    }
+}
+
+/// # Safety
+/// The data is that of a row trigger of a tracked table.
+unsafe fn passes_over(trigger: &pg_sys::TriggerData, moment: &Moment) -> Result<bool> {
+    let _settings = Settings::pin();
+    let event = trigger.tg_event & pg_sys::TRIGGER_EVENT_OPMASK;
+    // SAFETY: the caller's promise.
+    let (tracked, part, key) = unsafe {
+        let (tracked, partition) = table::of_trigger(trigger)?;
+        let row = Row::of_slot(trigger.tg_trigslot).in_root(partition.as_deref());
+        let part = tracked.part_of(&row)?;
+        if event == pg_sys::TRIGGER_EVENT_INSERT {
+            return skips_insert(&part);
+        }
+        if event == pg_sys::TRIGGER_EVENT_UPDATE {
+            let new = Row::of_slot(trigger.tg_newslot).in_root(partition.as_deref());
+            if !is_writable(&tracked.part_of(&new)?)? {
+                return Ok(true);
+            }
+            if tracked.columns.iter().all(|column| is_same(column, &row, &new)) && is_writable(&part)? {
+                return Ok(has_later_write(&part, &Content::of(&part).key(&row)?, moment)?.is_some());
+            }
+        }
+        let key = Content::of(&part).key(&row)?;
+        (tracked, part, key)
+    };
+    if !is_writable(&part)? {
+        return Ok(true);
+    }
+    let Some(has_unseen) = has_later_write(&part, &key, moment)? else { return Ok(false) };
+    let place = (tracked.table.to_u32(), part.stream_name().to_owned(), key);
+    GUARD.with_borrow_mut(|guard| guard.passed.insert(place, has_unseen));
+    Ok(true)
+}
+
+/// Returns None if a row has no later write, and else whether it also has an earlier one that the step had not seen.
+fn has_later_write(part: &Tracked, key: &str, moment: &Moment) -> Result<Option<bool>> {
+    if GUARD.with_borrow(|guard| guard.examined.get(&part.table.to_u32()) != Some(&true))
+        || crate::state::stream::table_by_name(part.stream_name())?.is_none()
+    {
+        return Ok(None);
+    }
+    with_histories(part, Visibility::Latest, |histories| {
+        Ok(moment.passes_over(&histories.changes(key)?, histories.stream.id))
+    })
+}
+
+/// A child without a scope may get its parent later, unless that was skipped.
+fn skips_insert(part: &Tracked) -> Result<bool> {
+    let lacks_parent = matches!(part.scope(), Some((column, None)) if column.name == catalog::SCOPE_COLUMN);
+    let skips = !is_writable(part)? && (!lacks_parent || GUARD.with_borrow(|guard| guard.has_skipped_insert));
+    GUARD.with_borrow_mut(|guard| guard.has_skipped_insert |= skips);
+    Ok(skips)
+}
+
+fn is_writable(part: &Tracked) -> Result<bool> {
+    if !matches!(part.part, Part::Scope(_)) {
+        return Ok(true);
+    }
+    let known = GUARD.with_borrow(|guard| guard.writable.get(&part.part).copied());
+    let is_writable = known.map_or_else(|| spi::with_latest_snapshot(|| may_write(part)), Ok)?;
+    GUARD.with_borrow_mut(|guard| guard.writable.insert(part.part.clone(), is_writable));
+    Ok(is_writable)
+}
