@@ -21,11 +21,11 @@ pub fn schema_owners() -> Result<Vec<String>> {
     select(&format!("SELECT pg_get_userbyid(oid)::text FROM ({OWNERS}) o ORDER BY 1"), &[], |row| row.text(1))
 }
 
-/// Returns the query for the oids of the roles that have the rights of all [`schema_owners`].
+/// Returns the query for the oids of the roles that have the rights of one of the [`schema_owners`].
 pub(super) fn trusted_roles_query() -> String {
     format!(
         "SELECT r.oid FROM pg_roles r, (SELECT array_agg(oid) FROM ({OWNERS}) o) o (owners)
-          WHERE r.rolname = 'pg_database_owner' OR true = ALL (SELECT pg_has_role(r.oid, unnest(o.owners), 'USAGE'))"
+          WHERE r.rolname = 'pg_database_owner' OR true = ANY (SELECT pg_has_role(r.oid, unnest(o.owners), 'USAGE'))"
     )
 }
 

@@ -1,8 +1,8 @@
 //! The account of the schema. The author knows what its steps and its local changes have left, and a follower what the
 //! steps have left at the author. Each compares that with its catalog.
 //!
-//! Must hold: an object counts as accounted for only if a step, or a transaction that was meant to be local, has changed
-//! it, or a person has accepted it.
+//! Must hold: an object counts as accounted for only if a step, or a transaction that was meant to be local, has
+//! changed it, or a person has accepted it.
 
 use crate::catalog::{self, SchemaNote};
 use crate::error::Result;
@@ -35,6 +35,14 @@ struct Local(BTreeSet<String>);
 
 impl SchemaNote for Local {
     const NAME: &str = "local objects";
+}
+
+/// The mark that a step of this site has carried the [`guards`].
+#[derive(Serialize, Deserialize)]
+struct HasSentGuards(bool);
+
+impl SchemaNote for HasSentGuards {
+    const NAME: &str = "has sent guards";
 }
 
 /// The objects that a follower has got from a dump, and the number of the step that the dump shows.
@@ -115,7 +123,10 @@ pub fn commit(draft: &mut Draft) -> Result<ObjectChanges> {
     let now = actual()?;
     end_segment(draft, &now);
     draft.shared_objects.retain(|_, _| !draft.parts.is_empty());
-    if draft.local_objects.is_empty() && draft.shared_objects.is_empty() {
+    if draft.local_objects.is_empty()
+        && draft.shared_objects.is_empty()
+        && (draft.parts.is_empty() || HasSentGuards::exists()?)
+    {
         return Ok(ObjectChanges::new());
     }
     role::lock()?;
@@ -145,7 +156,26 @@ pub fn commit(draft: &mut Draft) -> Result<ObjectChanges> {
     };
     // A dropped object stands for its parts.
     let counts = |(name, _): &(&String, &bool)| !name.contains(PART) || now.contains_key(whole_of(name));
-    Ok(draft.shared_objects.iter().filter(counts).map(change).collect())
+    let mut changes =
+        if draft.parts.is_empty() || HasSentGuards::exists()? { ObjectChanges::new() } else { guards(&now, &local)? };
+    changes.extend(draft.shared_objects.iter().filter(counts).map(change));
+    Ok(changes)
+}
+
+/// Returns what guards the rows of tracked tables. A follower that has brought its own tables may lack it.
+fn guards(now: &Objects, local: &Local) -> Result<ObjectChanges> {
+    let tracked = catalog::tracked_tables()?.into_iter().map(|(table, _)| catalog::relation_facts(table));
+    let tracked =
+        BTreeSet::from_iter(tracked.collect::<Result<Vec<_>>>()?.into_iter().flatten().map(|facts| facts.object));
+    let is_guard = |(name, fact): &(&String, &Fact)| {
+        let is_rule =
+            |part: &str| part.starts_with("policy ") || part.starts_with("constraint ") || fact.flags == "UNIQUE";
+        tracked.contains(whole_of(name))
+            && !local.0.contains(*name)
+            && name.split_once(PART).is_none_or(|(_, part)| is_rule(part))
+    };
+    let without_text = |(name, fact): (&String, &Fact)| (name.clone(), Some(Fact { text: None, ..fact.clone() }));
+    HasSentGuards(true).write().map(|()| now.iter().filter(is_guard).map(without_text).collect())
 }
 
 fn absorb<'a>(mut known: Known, names: impl Iterator<Item = &'a String>, now: &Objects) -> Result<()> {

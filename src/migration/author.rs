@@ -10,9 +10,10 @@ use crate::migration::role::{self, Role};
 use crate::migration::{account, lists, rehearsal, removal, script, status};
 use crate::pg::{boundary, partition, spi, wal};
 use crate::sql_function;
-use crate::state::step::{self, Draft, Part, ShapedTable};
+use crate::state::step::{self, Before, Draft, Part, ShapedTable};
 use crate::state::transaction;
 use crate::tracking::partitions::hidden;
+use crate::tracking::untracked;
 use gundb_core::migration::objects::ObjectChanges;
 use gundb_core::migration::{Entry, Kind, Next, TableChange, ancestors};
 use pgrx::pg_sys::{Datum, Oid};
@@ -170,8 +171,16 @@ fn append_step(
         warn_of_written_rows(&written)?;
     }
     before.iter_mut().try_for_each(|before| removal::at_commit(before, plan.position().number + 1))?;
-    let tables =
-        before.filter(|_| !has_detached).map(|before| changes_since(before.tables)).transpose()?.unwrap_or_default();
+    let mut tables = BTreeMap::new();
+    if let Some(Before { tables: old, tracked, .. }) = before.filter(|_| !has_detached) {
+        let now = catalog::shaped_tables()?;
+        let is_altered = |table: &&ShapedTable| now.iter().any(|new| new.oid == table.oid && new.shape != table.shape);
+        for table in old.iter().filter(|table| tracked.iter().all(|(other, _)| *other != table.oid)).filter(is_altered)
+        {
+            body.untracked.extend(untracked::was_tracked(table.oid)?.then(|| table.name.clone()));
+        }
+        tables = changes_since(old, now)?;
+    }
     starting_at(plan.entries.append(Kind::Step, plan.position(), tables, &body)?).write()
 }
 
@@ -192,8 +201,7 @@ fn warn_of_written_rows(written: &[Oid]) -> Result<()> {
     Ok(())
 }
 
-fn changes_since(before: Vec<ShapedTable>) -> Result<BTreeMap<String, TableChange>> {
-    let after = catalog::shaped_tables()?;
+fn changes_since(before: Vec<ShapedTable>, after: Vec<ShapedTable>) -> Result<BTreeMap<String, TableChange>> {
     let of_others = catalog::changed_by_others(&before, &after)?;
     let mut changes = BTreeMap::<String, TableChange>::new();
     for table in before.into_iter().filter(|table| !of_others.contains(&table.oid)) {

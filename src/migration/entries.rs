@@ -32,6 +32,9 @@ pub struct Body {
     pub objects: Option<ObjectChanges>,
     #[serde(default)]
     pub roles: Option<Roles>,
+    /// Tables that the step alters while the author has stopped tracking them. A follower may have joined them again.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub untracked: Vec<String>,
     /// Statements of a dump that run once its tables have joined.
     #[serde(default)]
     pub afterwards: Vec<String>,

@@ -30,6 +30,16 @@ pub fn check() -> Result<Finding> {
             "If they need it, give gundb.migrate() a script that does it there, and can run here again. Then run";
         problems.push(Problem::warning(Code::SchemaUnrecorded, message).command(advice, ACCEPT));
     }
+    let is_outdated =
+        |site: &&SiteStatus| is_author && site.report.follows.is_some() && !site.report.reads_list_changes;
+    let outdated = Vec::from_iter(sites.iter().filter(is_outdated).map(|site| site.name.clone()));
+    if !outdated.is_empty() {
+        let message = format!(
+            "A script that runs late changes later rows too at followers before 0.6.0: {}.",
+            abridged(&outdated)
+        );
+        problems.push(Problem::warning(Code::SiteOutdated, message).about_all(&outdated).advise("Update gundb there."));
+    }
     problems.extend(removal::problems()?);
     problems.extend(positions(&sites));
     if let Some(progress) = plan.progress.as_ref().filter(|progress| !progress.skipped.is_empty()) {

@@ -91,8 +91,17 @@ impl Attempt {
         transaction::with(|t| t.step.get_or_insert_default().number = moment.as_ref().map(|moment| moment.step));
         step::set_roles(body.roles.take());
         self.statements.is_dump = is_dump;
+        for table in if body.untracked.is_empty() { Vec::new() } else { catalog::shaped_tables()? } {
+            if body.untracked.contains(&table.name) && catalog::is_tracked(table.oid)? {
+                script::execute(&format!("SELECT gundb.untrack_table({})", catalog::quote_literal(&table.name)))?;
+            }
+        }
         for part in &body.parts {
-            let of_part = |moment: &Moment| Moment { hlc: part.ended.unwrap_or(moment.hlc), ..moment.clone() };
+            let of_part = |moment: &Moment| Moment {
+                hlc: part.ended.unwrap_or(moment.hlc),
+                is_unproven: part.is_unproven,
+                ..moment.clone()
+            };
             moment.iter().map(of_part).try_for_each(later::set_moment)?;
             self.statements.begin_part();
             script::run(part, Runner::Follower, |text| {
@@ -172,6 +181,7 @@ fn moment_of(entry: &Entry) -> Result<Moment> {
         hlc,
         context,
         reported: catalog::first_reports_of(step)?.into_iter().collect(),
+        is_unproven: false,
         here,
     })
 }

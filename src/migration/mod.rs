@@ -13,7 +13,7 @@
 //! | `author` | `migrate`, and the step at a commit |
 //! | `rehearsal` | a script at the author, and whether followers may repeat it |
 //! | `lists` | the frameworks' lists of migrations |
-//! | `account`, `removal`, `accept` | all objects, at author and follower; writes to what a step has removed; ending their warnings |
+//! | `account`, `removal`, `accept` | all objects; writes to what a step has removed; ending their warnings |
 //! | `dump` | `publish_schema` |
 //! | `record` | the DDL of clients |
 //! | `follow` | `follow_schema` |

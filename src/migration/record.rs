@@ -82,9 +82,7 @@ pub fn before<'a>(
     if let Some(runner) = step::running() {
         statement.clear_concurrent();
         if runner == Runner::Follower && !spi::is_own_ddl() {
-            step::fit_roles(statement);
-            statement.remove_missing_grantees();
-            statement.fit_to_follower();
+            step::fit(statement);
         }
         let fills = statement.explained().fills_table();
         transaction::with(|t| t.step.iter_mut().for_each(|step| step.statement.has_filled |= fills));
@@ -115,6 +113,14 @@ pub fn before<'a>(
     }
     if is_unrecorded_at_author()? {
         return Ok(Some(Recording::Ddl(0)));
+    }
+    if statement.grants_own_defaults() && !catalog::schema_owners()?.contains(&catalog::current_role()?.name) {
+        return boundary::notice("this role owns no tracked table, so its default privileges are not recorded")
+            .map(|()| None);
+    }
+    // A temporary function can only be called by that name. The body of another may name what it will create.
+    if !tag.ends_with("FUNCTION") && !tag.ends_with("PROCEDURE") && tag != "COMMENT" && text().contains("pg_temp.") {
+        return Err(cannot_record(tag, "Followers lack temporary objects.", "Give all of it to gundb.migrate()."));
     }
     if outer != tag {
         return Err(cannot_record(outer, "Each site would compute its own rows.", "Leave out ANALYZE."));
@@ -325,7 +331,7 @@ fn is_shared_relation(statement: Statement, relation: Oid) -> Result<bool> {
     }
     let travels = facts.is_sequence && ranges::travels(&facts.schema, &facts.name)?;
     let is_routine = facts.is_populated && statement.tag() == REFRESH;
-    // A CREATE INDEX that has failed was not recorded, and a DROP INDEX that has failed leaves the followers their index.
+    // After a failed CREATE INDEX the followers lack the index, and after a failed DROP INDEX they have it.
     let is_only_here = facts.is_foreign_table || facts.is_invalid && !account::is_known(&facts.object)?;
     Ok(is_shared_schema(&facts.schema) && !is_routine && !is_only_here && !facts.is_of_gundb && !travels)
 }

@@ -8,9 +8,10 @@ use crate::log::run;
 use crate::migration::role::Role;
 use crate::migration::{removal, script, status};
 use crate::pg::guc::GucGuard;
+use crate::pg::parser::Statement;
 use crate::pg::subtransaction::{self, Subtransaction};
 use crate::pg::{boundary, parser, partition};
-use crate::state::step::{Draft, Part, Runner, ShapedTable};
+use crate::state::step::{ChangedRow, Draft, Part, Runner, ShapedTable};
 use crate::state::transaction;
 use crate::tracking::capture::write_all;
 use pgrx::pg_sys::Oid;
@@ -21,11 +22,11 @@ const USE_ONCE: &str = "SELECT gundb.once('name', $sql$ ... $sql$);";
 /// The tables that a script has written.
 #[derive(Default)]
 struct Writes {
-    /// Those of statements that have called `once`.
+    /// Tables of statements that have called `once`.
     once: HashSet<Oid>,
-    /// Those of other statements.
+    /// Tables of other statements.
     everywhere: HashSet<Oid>,
-    /// Those among them that may have got new rows.
+    /// Tables among those that may have got new rows.
     inserted: HashSet<Oid>,
     /// True if CREATE TABLE AS has run.
     has_filled: bool,
@@ -40,8 +41,10 @@ pub fn run(part: &mut Part, lines: &[usize]) -> Result<()> {
     script::run(part, Runner::Author, |statement| {
         let line = lines.next().copied().unwrap_or_default();
         script::execute(statement).map_err(|failure| script::at_line(failure, line))?;
-        let tag = parser::split(statement)?.first().map_or("", |(_, parsed)| parsed.tag());
-        if writes.take()? || ["TRUNCATE TABLE", "SET", "RESET"].contains(&tag) {
+        let parsed = parser::split(statement)?.pop().map(|(_, parsed)| parsed);
+        let tag = parsed.map_or("", Statement::tag);
+        if writes.take()? && !parsed.is_some_and(Statement::is_ddl) || ["TRUNCATE TABLE", "SET", "RESET"].contains(&tag)
+        {
             writing.push(statement.to_owned());
         }
         removal::after_statement(tag)
@@ -64,11 +67,22 @@ pub fn run(part: &mut Part, lines: &[usize]) -> Result<()> {
     write_all()?;
     part.ended = Some(run::next_stamp()?);
     let has_followers = status::has_followers(run::site()?)?;
-    if let Some(table) = changed_again(&Part { statements: writing, ..part.clone() })? {
-        let message = format!("the script changes table {} again when it is repeated", catalog::quoted_table(table)?);
+    let first = transaction::take_changes();
+    writes.inserted.extend(
+        first
+            .iter()
+            .filter(|row| row.is_insert)
+            .map(|row| Oid::from(row.table))
+            .filter(|it| writes.everywhere.contains(it)),
+    );
+    let Repetition { fault, has_failed } = repeat(&Part { statements: writing, ..part.clone() }, first)?;
+    // A table that CREATE TABLE AS has filled is not filled anew.
+    part.is_unproven = has_failed || writes.has_filled;
+    if let Some(fault) = fault {
+        let message = format!("the script {fault} when it is repeated");
         let error = Error::new(if has_followers { state::FEATURE_NOT_SUPPORTED } else { state::WARNING }, message)
             .detail("Its changes reach each follower as events, and the follower then runs it on those rows.")
-            .hint(format!("Let it change only rows that still need it, or wrap the statement in {USE_ONCE}"));
+            .hint(format!("Let it change only rows that still need it, as by WHERE or ON CONFLICT, or wrap the statement in {USE_ONCE}"));
         return if has_followers { Err(error.into()) } else { boundary::warn_client(error) };
     }
     for (table, _) in tracked.iter().filter(|(table, _)| has_followers && writes.inserted.contains(table)) {
@@ -82,7 +96,7 @@ pub fn run(part: &mut Part, lines: &[usize]) -> Result<()> {
 }
 
 impl Writes {
-    /// Adds what the last statement has written. Returns true if that is any table.
+    /// Adds what the last statement has written. Returns true if that is any of the application's tables.
     fn take(&mut self) -> Result<bool> {
         let take = |draft: &mut Draft| (core::mem::take(&mut draft.written), core::mem::take(&mut draft.statement));
         let (written, statement) = transaction::with(|t| take(t.step.get_or_insert_default()));
@@ -90,18 +104,22 @@ impl Writes {
             let mut roots = Vec::new();
             for table in tables {
                 // A statement may have dropped what it has written.
-                roots.extend(catalog::relation_facts(*table)?.map(|_| partition::root(*table)).transpose()?);
+                let facts = catalog::relation_facts(*table)?
+                    .filter(|it| !["gundb", catalog::SCHEMA].contains(&it.schema.as_str()));
+                roots.extend(facts.map(|_| partition::root(*table)).transpose()?);
             }
             Ok(roots)
         };
+        let written = roots(&written)?;
+        let has_written = !written.is_empty();
         self.has_filled |= statement.has_filled;
         if statement.has_called_once {
-            self.once.extend(roots(&written)?);
+            self.once.extend(written);
         } else {
-            self.everywhere.extend(roots(&written)?);
+            self.everywhere.extend(written);
             self.inserted.extend(roots(&statement.inserted)?);
         }
-        Ok(!written.is_empty())
+        Ok(has_written)
     }
 
     fn refuse_filled(&self, table: &ShapedTable) -> Result<()> {
@@ -117,33 +135,47 @@ impl Writes {
     }
 }
 
-/// Repeats statements in a savepoint. Returns a table whose rows they change again.
-fn changed_again(part: &Part) -> Result<Option<Oid>> {
-    let first = BTreeSet::from_iter(transaction::take_changes().into_iter().map(|row| (row.table, row.key)));
-    let repeat = || {
+#[derive(Default)]
+struct Repetition {
+    /// Words for what followers would do wrong.
+    fault: Option<String>,
+    /// True if a statement has failed for another reason. The script may have dropped a column that it reads.
+    has_failed: bool,
+}
+
+/// Repeats statements in a savepoint. `first` has the rows that they have changed at first.
+fn repeat(part: &Part, first: Vec<ChangedRow>) -> Result<Repetition> {
+    let (first, mut result) =
+        (BTreeSet::from_iter(first.into_iter().map(|row| (row.table, row.key))), Repetition::default());
+    let mut round = || {
         let _quiet = GucGuard::new(c"client_min_messages", c"error");
         transaction::watch_changes();
-        script::run(part, Runner::Author, |statement| unless_failing(|| script::execute(statement)))?;
-        unless_failing(write_all).map(|()| transaction::take_changes())
+        script::run(part, Runner::Author, |statement| result.attempt(|| script::execute(statement)))?;
+        result.attempt(write_all).map(|()| transaction::take_changes())
     };
     let savepoint = Subtransaction::begin()?;
-    let mut again = repeat()?;
+    let mut again = round()?;
     // Other sessions may have written since the script ran, but not the rows that it has locked.
     if !again.is_empty() && !again.iter().any(|row| first.contains(&(row.table, row.key.clone()))) {
-        again = repeat()?;
+        again = round()?;
     }
     savepoint.undo()?;
     Writes::default().take()?;
-    Ok(again.first().map(|row| row.table.into()))
+    if let Some(row) = again.first() {
+        result.fault = Some(format!("changes table {} again", catalog::quoted_table(row.table.into())?));
+    }
+    Ok(result)
 }
 
-/// An error proves nothing: the script may have dropped the column that a statement reads.
-fn unless_failing(f: impl FnOnce() -> Result<()>) -> Result<()> {
-    match subtransaction::attempt(f)? {
-        Err(failure) if failure.sqlstate().as_bytes() == state::CANCELED => Err(failure),
-        outcome => {
-            outcome.unwrap_or_else(crate::error::Failure::free);
-            Ok(())
+impl Repetition {
+    fn attempt(&mut self, f: impl FnOnce() -> Result<()>) -> Result<()> {
+        let Err(failure) = subtransaction::attempt(f)? else { return Ok(()) };
+        match failure.sqlstate().as_str() {
+            sqlstate if sqlstate.as_bytes() == state::CANCELED => return Err(failure),
+            "23505" => self.fault = Some("inserts a duplicate key".to_owned()),
+            _ => self.has_failed = true,
         }
+        failure.free();
+        Ok(())
     }
 }

@@ -21,11 +21,12 @@ use gundb_core::health::{Code, Problem};
 use gundb_core::tracked::{INSERTED, UPDATED};
 use gundb_core::{Clock, Dot, as_text, quantity};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use uuid::Uuid;
 
 /// Maximum events that the query of a problem lists.
-const IDS_MAX: usize = 50;
+const IDS_MAX: u64 = 50;
 
 #[derive(Serialize, Deserialize, Default, Clone, PartialEq)]
 struct Removals(Vec<Removal>);
@@ -45,9 +46,9 @@ struct Removal {
     /// The events of the table's streams that the step had seen, or that were looked at since.
     #[serde(with = "as_text")]
     checked: Clock,
-    /// Number of the writes that were found, and the ids of the first ones.
+    /// Number of the writes that were found, and the ids of the first ones, by their histories.
     count: u64,
-    ids: Vec<Uuid>,
+    ids: BTreeMap<String, Vec<Uuid>>,
 }
 
 /// Returns the facts from which a step begins.
@@ -125,7 +126,7 @@ pub fn at_commit(before: &mut Before, step: u32) -> Result<()> {
         let table = before.tables.iter().find(|table| Some(table.oid) == oid).map_or(&stream, |table| &table.name);
         let streams = streams_of(&stream)?;
         let checked = before.held.restrict_to_streams(|id| streams.iter().any(|one| one.stream == id));
-        all.0.push(Removal { step, table: table.clone(), stream, bounds, checked, count: 0, ids: Vec::new() });
+        all.0.push(Removal { step, table: table.clone(), stream, bounds, checked, count: 0, ids: BTreeMap::new() });
     }
     all.write()
 }
@@ -189,7 +190,9 @@ impl Removal {
                 _ => tracked.is_none(),
             };
             self.count += u64::from(is_lost);
-            self.ids.extend((is_lost && self.ids.len() < IDS_MAX).then(|| id));
+            if is_lost && self.count <= IDS_MAX {
+                self.ids.entry(catalog::table_label(stream.table)?).or_default().push(id);
+            }
         }
         self.checked = self.checked.join(&held);
         Ok(())
@@ -200,7 +203,7 @@ impl Removal {
 pub fn keep_up(accepts: bool) -> Result<()> {
     let Some(old) = Removals::read()? else { return Ok(()) };
     let mut new = old.advanced()?;
-    new.0.iter_mut().filter(|_| accepts).for_each(|removal| (removal.count, removal.ids) = (0, Vec::new()));
+    new.0.iter_mut().filter(|_| accepts).for_each(|removal| (removal.count, removal.ids) = (0, BTreeMap::new()));
     if new == old { Ok(()) } else { new.write() }
 }
 
@@ -208,11 +211,14 @@ pub fn problems() -> Result<Vec<Problem>> {
     let problem = |Removal { step, table, bounds, count, ids, .. }| {
         let what = bounds.map_or(format!("table {table}"), |bounds| format!("the partition of {table} {bounds}"));
         let message = format!("Step {step} has removed {what}, and had not seen {} to it.", quantity(count, "write"));
-        let ids = Vec::from_iter(ids.iter().map(|id: &Uuid| format!("'{id}'"))).join(", ");
+        let query = |(history, ids): (String, Vec<Uuid>)| {
+            let ids = Vec::from_iter(ids.iter().map(Uuid::to_string)).join(",");
+            format!("SELECT key, data FROM {history} WHERE id = ANY ('{{{ids}}}')")
+        };
         Problem::warning(Code::RemovedTableWritten, message)
             .about(table)
             .figure("writes", count)
-            .command("The first of them:", format!("SELECT key, data FROM gundb.event WHERE id IN ({ids});"))
+            .command("The first of them:", Vec::from_iter(ids.into_iter().map(query)).join(" UNION ALL ") + ";")
             .command("Carry them over if they matter. Then run", "SELECT gundb.accept_schema();")
     };
     let all = Removals::read()?.unwrap_or_default().advanced()?;

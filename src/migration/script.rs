@@ -38,8 +38,8 @@ pub fn part(statements: Vec<String>) -> Result<Part> {
     Ok(Part { settings: SETTINGS.map(setting).into(), statements, ..Part::default() })
 }
 
-/// Reads a script. It may have a byte order mark, and stand between BEGIN and COMMIT. Also returns the line in which each
-/// statement begins.
+/// Reads a script. It may have a byte order mark, and stand between BEGIN and COMMIT. Also returns the line in which
+/// each statement begins.
 pub fn parse(script: &str) -> Result<(Part, Vec<usize>)> {
     if script.len() > BYTES_MAX {
         let message = format!("the script has {} bytes, but at most {BYTES_MAX} are allowed", script.len());

@@ -56,8 +56,16 @@ impl Statements {
             "CREATE SCHEMA" if is_dump => attempt(text, |sqlstate| sqlstate == "42P06").map(drop),
             "COMMENT" => attempt(text, |sqlstate| sqlstate.starts_with("42") || is_missing(sqlstate)).map(drop),
             "CREATE POLICY" if statement.is_policy_of_missing_roles() => self.run_or_skip(text, is_missing),
-            // It may be such a policy.
-            "ALTER POLICY" if !statement.is_policy_of_missing_roles() => self.run_or_skip(text, |it| it == "42704"),
+            "ALTER POLICY" => match statement.altered_policy()? {
+                Some((table, name)) if statement.is_policy_of_missing_roles() => execute(&format!(
+                    "DROP POLICY {} ON {}",
+                    catalog::quote_identifier(&name),
+                    catalog::table_label(table)?
+                )),
+                Some(_) => execute(text),
+                // It may be a policy that was skipped.
+                None => self.run_or_skip(text, |sqlstate| sqlstate == "42704"),
+            },
             "REVOKE" => self.revoke(text, statement, |sqlstate| sqlstate == "42501" || is_dump && is_missing(sqlstate)),
             "ALTER DEFAULT PRIVILEGES" if statement.revokes() => self.run_or_skip(text, is_missing),
             "ALTER DEFAULT PRIVILEGES" => self.run_or_skip(text, |it| it.starts_with("42") || is_missing(it)),
@@ -137,12 +145,27 @@ fn check_rows(text: &str, statement: Statement) -> Result<()> {
     }
     // The rows that a foreign key needs may be those of a table that this step has created.
     track_schemas().and_then(|()| retry_late_rows())?;
-    let _settings = statement.partitioned_table()?.map(|table| (table, Settings::pin()));
-    let aside = _settings.as_ref().map(|(table, _)| catalog::take_default_rows(*table)).transpose()?.flatten();
-    drop(_settings);
-    execute(text)?;
+    if let Some(table) = statement.partitioned_table()? {
+        let aside = with_pinned_settings(|| catalog::take_default_rows(table))?;
+        return execute(text)
+            .and_then(|()| with_pinned_settings(|| aside.map_or(Ok(()), catalog::DefaultRows::put_back)));
+    }
+    // Later rows get their values of a new column only once it is there.
+    let columns = statement.take_not_null();
+    let ([Target::Relation(Some(table))], false) = (&statement.targets()?[..], columns.is_empty()) else {
+        return execute(text);
+    };
+    step::without_not_null(|| execute(text))?;
+    let label = catalog::table_label(*table)?;
+    let set = |column: &String| {
+        execute(&format!("ALTER TABLE {label} ALTER {} SET NOT NULL", catalog::quote_identifier(column)))
+    };
+    columns.iter().try_for_each(set)
+}
+
+fn with_pinned_settings<T>(f: impl FnOnce() -> T) -> T {
     let _settings = Settings::pin();
-    aside.map_or(Ok(()), catalog::DefaultRows::put_back)
+    f()
 }
 
 fn retry_late_rows() -> Result<()> {

@@ -176,6 +176,7 @@ impl Statement {
         unsafe {
             match self.kind() {
                 T_DropStmt => (*self.pointer::<pg_sys::DropStmt>()).missing_ok = true,
+                T_AlterStatsStmt => (*self.pointer::<pg_sys::AlterStatsStmt>()).missing_ok = true,
                 T_AlterSeqStmt if !self.only_restarts_sequence() => {
                     let options = &mut (*self.pointer::<pg_sys::AlterSeqStmt>()).options;
                     for restart in Vec::from_iter(elements(*options).filter(|option| is_restart(*option))) {
@@ -185,6 +186,8 @@ impl Statement {
                 _ => {}
             }
             for command in self.commands() {
+                (*command).missing_ok |=
+                    matches!((*command).subtype, AlterTableType::AT_DropColumn | AlterTableType::AT_DropConstraint);
                 (*command).subtype = match (*command).subtype {
                     AlterTableType::AT_DetachPartitionFinalize => AlterTableType::AT_DetachPartition,
                     // Only a superuser may switch the triggers of foreign keys.
@@ -194,6 +197,25 @@ impl Statement {
                 };
             }
         }
+    }
+
+    /// Takes NOT NULL from the columns that the statement adds, and returns their names.
+    pub fn take_not_null(self) -> Vec<String> {
+        let mut names = Vec::new();
+        // SAFETY: as above. Such a command has a column, and that a list of constraints.
+        unsafe {
+            for command in self.commands().filter(|command| (**command).subtype == AlterTableType::AT_AddColumn) {
+                let column = &mut *(*command).def.cast::<pg_sys::ColumnDef>();
+                let is_not_null = |one: &*mut c_void| {
+                    (*one.cast::<pg_sys::Constraint>()).contype == pg_sys::ConstrType::CONSTR_NOTNULL
+                };
+                for constraint in Vec::from_iter(elements(column.constraints).filter(is_not_null)) {
+                    column.constraints = pg_sys::list_delete_ptr(column.constraints, constraint);
+                    names.push(text(column.colname));
+                }
+            }
+        }
+        names
     }
 
     /// Returns the table that the statement gives a partition.
@@ -280,6 +302,8 @@ impl Statement {
                 },
                 T_CreateFunctionStmt => Ok(qualified(self.node::<pg_sys::CreateFunctionStmt>().funcname)),
                 T_CreateEnumStmt => Ok(qualified(self.node::<pg_sys::CreateEnumStmt>().typeName)),
+                T_AlterEnumStmt => Ok(qualified(self.node::<pg_sys::AlterEnumStmt>().typeName)),
+                T_AlterFunctionStmt => Ok(qualified((*self.node::<pg_sys::AlterFunctionStmt>().func).objname)),
                 T_CreateDomainStmt => Ok(qualified(self.node::<pg_sys::CreateDomainStmt>().domainname)),
                 T_CreateExtensionStmt => {
                     Ok(Target::Extension(text(self.node::<pg_sys::CreateExtensionStmt>().extname)))

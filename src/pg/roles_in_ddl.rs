@@ -53,6 +53,31 @@ impl Statement {
         matches!(self.kind(), T_CreatePolicyStmt | T_AlterPolicyStmt) && self.grantees().is_some_and(are_missing)
     }
 
+    /// Returns the table and the name of the policy that a statement gives other roles.
+    pub fn altered_policy(self) -> Result<Option<(Oid, String)>> {
+        // SAFETY: the node is read as what its tag says.
+        unsafe {
+            let node = (self.kind() == T_AlterPolicyStmt).then(|| self.node::<pg_sys::AlterPolicyStmt>());
+            let Some(node) = node.filter(|node| !node.roles.is_null()) else { return Ok(None) };
+            Ok(relation(node.table)?.map(|table| (table, text(node.policy_name))))
+        }
+    }
+
+    /// Returns true if a statement adds to the default privileges of the current role.
+    pub fn grants_own_defaults(self) -> bool {
+        self.kind() == T_AlterDefaultPrivilegesStmt && !self.revokes() && self.roles_of_defaults().is_empty()
+    }
+
+    fn roles_of_defaults(self) -> Vec<*mut RoleSpec> {
+        // SAFETY: the caller has looked at the tag.
+        unsafe {
+            let options = elements(self.node::<pg_sys::AlterDefaultPrivilegesStmt>().options);
+            let lists =
+                options.map(|option| &*option.cast::<pg_sys::DefElem>()).filter(|it| text(it.defname) == "roles");
+            lists.flat_map(|option| elements(option.arg.cast())).map(<*mut _>::cast).collect()
+        }
+    }
+
     /// Lets the current role stand for others: as a grantee for `owners`, and as an owner of objects if `is_trusted`.
     pub fn replace_roles(self, owners: &[String], is_trusted: impl Fn(&str) -> bool) {
         // SAFETY: each node is read as what its tag says.
@@ -71,12 +96,7 @@ impl Statement {
                 T_CreateSchemaStmt if !self.node::<pg_sys::CreateSchemaStmt>().schemaname.is_null() => {
                     others.push(self.node::<pg_sys::CreateSchemaStmt>().authrole);
                 }
-                T_AlterDefaultPrivilegesStmt => {
-                    let options = elements(self.node::<pg_sys::AlterDefaultPrivilegesStmt>().options);
-                    let options = options.map(|option| &*option.cast::<pg_sys::DefElem>());
-                    let lists = options.filter(|option| text(option.defname) == "roles");
-                    others.extend(lists.flat_map(|option| elements(option.arg.cast())).map(<*mut _>::cast::<RoleSpec>));
-                }
+                T_AlterDefaultPrivilegesStmt => others.extend(self.roles_of_defaults()),
                 _ => {}
             }
             others.into_iter().for_each(|role| replace(role, &is_trusted));

@@ -13,7 +13,7 @@ unsafe extern "C-unwind" {
 static mut PREVIOUS: pg_sys::ExecutorEnd_hook_type = None;
 static LISTENER: OnceLock<fn(Oid, bool)> = OnceLock::new();
 
-/// Installs the hook. `listener` also learns whether the statement may insert. It must neither fail nor call PostgreSQL.
+/// Installs the hook. `listener` also learns whether it is a plain INSERT. It must neither fail nor call PostgreSQL.
 pub fn register(listener: fn(Oid, bool)) {
     LISTENER.get_or_init(|| listener);
     // SAFETY: called from _PG_init.
@@ -32,10 +32,7 @@ unsafe extern "C-unwind" fn executor_end(query: *mut pg_sys::QueryDesc) {
             if let Some((entry, listener)) = cells(plan.rtable).get(position.int_value as usize - 1).zip(LISTENER.get())
             {
                 let entry = &*entry.ptr_value.cast::<pg_sys::RangeTblEntry>();
-                listener(
-                    entry.relid,
-                    ![pg_sys::CmdType::CMD_UPDATE, pg_sys::CmdType::CMD_DELETE].contains(&plan.commandType),
-                );
+                listener(entry.relid, plan.commandType == pg_sys::CmdType::CMD_INSERT && !plan.hasModifyingCTE);
             }
         }
         PREVIOUS.unwrap_or(standard_ExecutorEnd)(query);

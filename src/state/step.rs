@@ -21,6 +21,9 @@ pub struct Part {
     /// The own streams of those tables; None if they are not known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub written: Option<Vec<String>>,
+    /// True if its rehearsal has proved nothing.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_unproven: bool,
 }
 
 /// The roles at the author for which a follower's owner stands.
@@ -133,8 +136,27 @@ pub enum Runner {
 
 thread_local! {
     static RUNNING: Cell<Option<Runner>> = const { Cell::new(None) };
+    static LEAVES_NULLABLE: Cell<bool> = const { Cell::new(false) };
     /// The roles of the entry that this process runs; None if its author has not sent them.
     static ROLES: RefCell<Option<Roles>> = const { RefCell::new(None) };
+}
+
+/// Runs `f`, whose statements add columns without their NOT NULL.
+pub fn without_not_null<T>(f: impl FnOnce() -> T) -> T {
+    LEAVES_NULLABLE.set(true);
+    let value = f();
+    LEAVES_NULLABLE.set(false);
+    value
+}
+
+/// Makes a statement of a step fit this follower.
+pub fn fit(statement: Statement) {
+    fit_roles(statement);
+    statement.remove_missing_grantees();
+    statement.fit_to_follower();
+    if LEAVES_NULLABLE.get() {
+        statement.take_not_null();
+    }
 }
 
 pub fn set_roles(roles: Option<Roles>) {
@@ -149,8 +171,13 @@ pub fn is_trusted(role: &str) -> Option<bool> {
 /// Lets a follower's owner stand for the author's in a statement.
 pub fn fit_roles(statement: Statement) {
     let owners = ROLES.with_borrow(|roles| roles.as_ref().map(|roles| roles.owners.clone())).unwrap_or_default();
-    // Default privileges of an unknown role may be the owner's, and to narrow those does no harm.
-    statement.replace_roles(&owners, |role| is_trusted(role).unwrap_or(statement.revokes()));
+    let is_replaced = |role: &str| match statement.tag() {
+        // Those of an unknown role may be the owner's, and to narrow them does no harm.
+        "ALTER DEFAULT PRIVILEGES" if statement.revokes() => is_trusted(role) != Some(false),
+        "ALTER DEFAULT PRIVILEGES" => owners.iter().any(|owner| owner == role),
+        _ => is_trusted(role) == Some(true),
+    };
+    statement.replace_roles(&owners, is_replaced);
 }
 
 /// Returns None outside of a script.

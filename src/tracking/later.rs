@@ -13,7 +13,7 @@ use crate::pg::scan::Visibility;
 use crate::pg::{advisory, spi};
 use crate::sql_function;
 use crate::state::step::ChangedRow;
-use crate::state::transaction;
+use crate::state::{stream, transaction};
 use crate::tracking::capture::write_all;
 use crate::tracking::content::{Content, Row, is_same};
 use crate::tracking::events::Appender;
@@ -65,6 +65,7 @@ pub fn raise(is_written: impl Fn(&str) -> bool) -> Result<()> {
     let Some(moment) = GUARD.with_borrow(|guard| guard.moment.clone()) else { return Ok(()) };
     let mut tables = if catalog::keeps_losses()? { catalog::tracked_tables()? } else { Vec::new() };
     tables.sort_by_key(|(table, _)| table.to_u32());
+    let mut found = Vec::new();
     for (table, stream) in tables {
         let known = GUARD.with_borrow(|guard| guard.examined.get(&table.to_u32()).copied());
         if known.is_none() {
@@ -72,19 +73,25 @@ pub fn raise(is_written: impl Fn(&str) -> bool) -> Result<()> {
         }
         let Some(tracked) = table::find(table)? else { continue };
         let has_later = known.map_or_else(|| has_later_events(&tracked, &moment), Ok)?;
-        let is_needed = has_later || tracked.is_divided() && is_written(&stream);
-        let is_new = GUARD.with_borrow_mut(|guard| {
-            guard.examined.insert(table.to_u32(), has_later);
-            is_needed && guard.raised.insert(table.to_u32())
-        });
-        if is_new {
-            spi::as_table_owner(table, || catalog::set_pass_over(table, true))?;
-        }
-        if has_later {
-            transaction::watch_changes();
+        GUARD.with_borrow_mut(|guard| guard.examined.insert(table.to_u32(), has_later));
+        found.push((tracked, has_later, is_written(&stream)));
+    }
+    let is_doubtful = is_late() || moment.is_unproven;
+    for (tracked, has_later, is_written) in found {
+        let is_needed = has_later || is_written && (is_doubtful || tracked.is_divided());
+        if is_needed && GUARD.with_borrow_mut(|guard| guard.raised.insert(tracked.table.to_u32())) {
+            spi::as_table_owner(tracked.table, || catalog::set_pass_over(tracked.table, true))?;
         }
     }
+    if is_doubtful {
+        transaction::watch_changes();
+    }
     Ok(())
+}
+
+/// Returns true if any table has later writes, which the script may read.
+fn is_late() -> bool {
+    GUARD.with_borrow(|guard| guard.examined.values().any(|has_later| *has_later))
 }
 
 /// Drops the triggers, so that DDL does not meet them.
@@ -100,10 +107,8 @@ pub fn lower() -> Result<()> {
 /// Ends the step. Marks the rows that a person must look at.
 pub fn finish() -> Result<()> {
     lower()?;
-    let Guard { moment: Some(moment), passed, examined, .. } = GUARD.take() else { return Ok(()) };
-    if !examined.values().any(|has_later| *has_later) {
-        return Ok(());
-    }
+    let is_watched = transaction::with(|t| t.step.as_ref().is_some_and(|step| step.changed.is_some()));
+    let (Guard { moment: Some(moment), passed, .. }, true) = (GUARD.take(), is_watched) else { return Ok(()) };
     write_all()?;
     let mut doubts = BTreeMap::<_, Vec<_>>::new();
     let inserted = transaction::take_changes().into_iter().filter(|row| row.is_insert);
@@ -185,6 +190,7 @@ sql_function! {
 unsafe fn passes_over(trigger: &pg_sys::TriggerData, moment: &Moment) -> Result<bool> {
     let _settings = Settings::pin();
     let event = trigger.tg_event & pg_sys::TRIGGER_EVENT_OPMASK;
+    let mut is_change = true;
     // SAFETY: the caller's promise.
     let (tracked, part, key) = unsafe {
         let (tracked, partition) = table::of_trigger(trigger)?;
@@ -198,9 +204,7 @@ unsafe fn passes_over(trigger: &pg_sys::TriggerData, moment: &Moment) -> Result<
             if !is_writable(&tracked.part_of(&new)?)? {
                 return Ok(true);
             }
-            if tracked.columns.iter().all(|column| is_same(column, &row, &new)) && is_writable(&part)? {
-                return Ok(has_later_write(&part, &Content::of(&part).key(&row)?, moment)?.is_some());
-            }
+            is_change = !tracked.columns.iter().all(|column| is_same(column, &row, &new));
         }
         let key = Content::of(&part).key(&row)?;
         (tracked, part, key)
@@ -208,22 +212,24 @@ unsafe fn passes_over(trigger: &pg_sys::TriggerData, moment: &Moment) -> Result<
     if !is_writable(&part)? {
         return Ok(true);
     }
-    let Some(has_unseen) = has_later_write(&part, &key, moment)? else { return Ok(false) };
-    let place = (tracked.table.to_u32(), part.stream_name().to_owned(), key);
-    GUARD.with_borrow_mut(|guard| guard.passed.insert(place, has_unseen));
-    Ok(true)
-}
-
-/// Returns None if a row has no later write, and else whether it also has an earlier one that the step had not seen.
-fn has_later_write(part: &Tracked, key: &str, moment: &Moment) -> Result<Option<bool>> {
-    if GUARD.with_borrow(|guard| guard.examined.get(&part.table.to_u32()) != Some(&true))
-        || crate::state::stream::table_by_name(part.stream_name())?.is_none()
-    {
-        return Ok(None);
+    if !(is_late() || moment.is_unproven) || stream::table_by_name(part.stream_name())?.is_none() {
+        return Ok(false);
     }
-    with_histories(part, Visibility::Latest, |histories| {
-        Ok(moment.passes_over(&histories.changes(key)?, histories.stream.id))
-    })
+    let changes = with_histories(&part, Visibility::Latest, |histories| histories.changes(&key))?;
+    let stream = StreamId::of_name(part.stream_name());
+    // If the script would change a row that it has left at the author, other rows are the cause, and may be later ones.
+    let is_judged = is_late() && moment.has_judged(&changes, stream);
+    let has_unseen = match moment.passes_over(&changes, stream) {
+        Some(has_unseen) => has_unseen,
+        None if moment.has_changed(&changes) => return Ok(moment.is_unproven || is_judged),
+        None if is_judged => true,
+        None => return Ok(false),
+    };
+    if is_change {
+        let place = (tracked.table.to_u32(), part.stream_name().to_owned(), key);
+        GUARD.with_borrow_mut(|guard| guard.passed.insert(place, has_unseen));
+    }
+    Ok(true)
 }
 
 /// A child without a scope may get its parent later, unless that was skipped.

@@ -104,7 +104,7 @@ fn problem(tracked: &Tracked, Losses { loss, rows: count, .. }: &Losses) -> Resu
                 ),
                 Doubt::Inserted => {
                     format!(
-                        "Step {step} ran late at a follower, and inserted {rows} into {label}, perhaps for later writes."
+                        "Step {step} has inserted {rows} into {label} at a follower, perhaps twice, or for later writes."
                     )
                 }
                 Doubt::Numbered => format!(

@@ -67,6 +67,12 @@ pub fn table_of_stream(stream: &str) -> Result<Option<Oid>> {
     Ok(None)
 }
 
+/// Returns true if this site has tracked a table, and no longer does.
+pub fn was_tracked(table: Oid) -> Result<bool> {
+    let stream = stream_of(table)?;
+    Ok(table::of_stream(&stream)?.is_none() && Declarations::read(&stream)?.own_layout()?.is_some())
+}
+
 /// Describes an untracked table as it would be tracked, if it was, and its history is still here.
 pub fn describe(table: Oid) -> Result<Option<Rc<Tracked>>> {
     let stream = stream_of(table)?;

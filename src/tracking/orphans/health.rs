@@ -31,7 +31,12 @@ pub fn problems(tracked: &Tracked, label: &str) -> Result<Vec<Problem>> {
         let message = format!("A foreign key of {label} is broken in {rows}{place}, so a dump cannot restore it.");
         let lead =
             "Unless the parent is in gundb.pending, revert its delete, or change or forget the rows that this lists:";
-        found.push(Problem::warning(Code::Orphans, message).figure("rows", orphans).command(lead, &list));
+        let mut problem = Problem::warning(Code::Orphans, message).figure("rows", orphans).command(lead, &list);
+        if tracked.is_divided() {
+            problem =
+                problem.advise("If the parent has moved to another scope, UPDATE the row at the hub, and it follows.");
+        }
+        found.push(problem);
     }
     if strays > 0 {
         let message =

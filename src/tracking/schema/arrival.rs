@@ -4,7 +4,9 @@
 //! right after `sync_now` or an import would otherwise find no history, and leave all tables to the worker.
 
 use crate::catalog::{self, SchemaTable};
+use crate::catalog::{OutstandingStep, SchemaNote};
 use crate::error::Result;
+use crate::log::run;
 use crate::pg::spi;
 use crate::replication::status::wait_until;
 use crate::tracking::declarations::{Declarations, stream_for};
@@ -14,6 +16,10 @@ const PATIENCE_MS: i64 = 3_000;
 
 /// Waits until the histories of these tables are stored, for as long as the worker makes progress.
 pub fn await_histories<'a>(tables: impl Iterator<Item = &'a SchemaTable>) -> Result<()> {
+    // What waits for a step of the schema cannot come while this one runs.
+    if OutstandingStep::read()?.is_some_and(|step| step.blocks(run::now_ms())) {
+        return Ok(());
+    }
     for table in tables {
         if !catalog::staged_left()?.is_any {
             break;

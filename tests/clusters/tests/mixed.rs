@@ -493,3 +493,39 @@ async fn sites_of_both_versions_show_the_same_rows_after_each_move_between_scope
         0
     );
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs the last release: make test-mixed"]
+async fn site_of_either_version_follows_an_author_of_the_other() {
+    use crate::scripted::until;
+    use crate::trust::until_says;
+    const TABLES: &str = "CREATE ROLE app LOGIN; GRANT ALL ON SCHEMA public TO app; SELECT gundb.grant_admin('app'); SET ROLE app;
+                          CREATE TABLE product (id int PRIMARY KEY, price int); CREATE TABLE schema_migrations (version text PRIMARY KEY);
+                          RESET ROLE";
+    const ALL: &str = "SELECT concat_ws(' ', (SELECT string_agg(p::text, '' ORDER BY id) FROM product p),
+                              (SELECT string_agg(version, '' ORDER BY version) FROM schema_migrations))";
+    for [of_author, of_follower] in
+        [[Postgres::fifteen(), Postgres::previous()], [Postgres::previous(), Postgres::fifteen()]]
+    {
+        let ((_server, hub, at_hub), other) = (hub(&of_author).await, Cluster::start(&of_follower, &[]));
+        hub.run(&format!("{TABLES}; INSERT INTO product VALUES (1, 4); SET ROLE app; SELECT gundb.track_schema()"))
+            .await;
+        let shop = other.database("shop").await;
+        shop.run(&format!("{TABLES}; SELECT gundb.set_site_name('shop'), gundb.add_peer('hub', '{at_hub}')")).await;
+        until(&shop, "SELECT gundb.sync_now('hub')").await;
+        shop.run("SET ROLE app; SELECT gundb.track_schema(begins => false); RESET ROLE; SELECT gundb.follow_schema('hub', 'app')").await;
+        until(&shop, "SELECT state = 'done' FROM gundb.schema_status WHERE is_local").await;
+        shop.run("SELECT gundb.pause_peer('hub')").await;
+        until(&shop, "SELECT bool_or(state = 'paused') FROM gundb.peer_status").await;
+        shop.run("INSERT INTO product VALUES (2, 5)").await;
+        hub.run("SELECT gundb.migrate('ALTER TABLE product ADD cents int; UPDATE product SET cents = price * 100 WHERE cents IS NULL')").await;
+        shop.run("SELECT gundb.resume_peer('hub')").await;
+        until_says(&hub, ALL, "(1,4,400)(2,5,500)").await;
+        until(&hub, "SELECT step = 1 FROM gundb.schema_status WHERE site = 'shop'").await;
+        for version in ["a", "b", "c"] {
+            hub.run(&format!("SET gundb.share_ddl = on; CREATE INDEX ON product (cents); INSERT INTO schema_migrations VALUES ('{version}')")).await;
+        }
+        until_says(&shop, ALL, "(1,4,400)(2,5,500) abc").await;
+        until(&hub, "SELECT step = 4 AND state = 'done' FROM gundb.schema_status WHERE site = 'shop'").await;
+    }
+}

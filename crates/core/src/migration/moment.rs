@@ -20,6 +20,8 @@ pub struct Moment {
     pub context: Clock,
     /// The times at which sites first reported the step. A follower's own is there only after a restore.
     pub reported: BTreeMap<SiteId, Hlc>,
+    /// True if the author could not show that a second run changes nothing.
+    pub is_unproven: bool,
     /// The follower and its present run, whose writes are never later.
     pub here: (SiteId, Run),
 }
@@ -29,6 +31,22 @@ impl Moment {
     pub fn is_later(&self, site: SiteId, run: Run, hlc: Hlc) -> bool {
         let since = if site == self.author { Some(&self.hlc) } else { self.reported.get(&site) };
         (site, run) != self.here && since.is_some_and(|since| hlc > *since)
+    }
+
+    /// Returns true if the author had a row as it is, and so its script has decided on it.
+    pub fn has_judged(&self, changes: &[Change], stream: StreamId) -> bool {
+        !changes.is_empty() && changes.iter().all(|change| change.is_empty_update() || self.has_seen(change, stream))
+    }
+
+    fn has_seen(&self, change: &Change, stream: StreamId) -> bool {
+        let (dot, hlc) = (change.mark.dot(stream), change.mark.hlc);
+        change.carried.is_some() || happened_before(&dot, hlc, self.author, self.run, self.hlc, &self.context)
+    }
+
+    /// Returns true if the step has changed a row at another site.
+    pub fn has_changed(&self, changes: &[Change]) -> bool {
+        let is_of_step = |change: &Change| change.step == Some(self.step) && !change.is_empty_update();
+        changes.iter().any(|change| is_of_step(change) && (change.mark.site, change.mark.lane.run()) != self.here)
     }
 
     /// Returns None if the script is to change a row with these changes. Otherwise it passes over the row, and the
@@ -43,12 +61,7 @@ impl Moment {
         };
         let acts = |change: &&Change| !matches!(change.action, Action::Invalid(_)) && !change.is_empty_update();
         let (later, earlier): (Vec<_>, Vec<_>) = changes.iter().filter(acts).partition(is_later);
-        let was_seen = |change: &Change| {
-            let dot = change.mark.dot(stream);
-            change.carried.is_some()
-                || happened_before(&dot, change.mark.hlc, self.author, self.run, self.hlc, &self.context)
-        };
-        let is_unseen = |change: &&Change| change.step != Some(self.step) && !was_seen(change);
+        let is_unseen = |change: &&Change| change.step != Some(self.step) && !self.has_seen(change, stream);
         // An earlier run of a restored follower may have begun before or after the restore.
         let is_own = |change: &&Change| change.mark.site == self.here.0 && self.here.0 != self.author;
         (!later.is_empty()).then(|| earlier.iter().any(is_unseen) || later.iter().any(is_own))

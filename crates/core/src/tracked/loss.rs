@@ -49,7 +49,7 @@ pub enum Doubt {
     Concurrent,
     /// A follower has passed over the row because of a later write.
     PassedOver,
-    /// A follower has inserted the row while it held later writes.
+    /// A follower has inserted the row while it held later writes, or by a script that may not be repeatable.
     Inserted,
     /// A follower has numbered the row by a new sequence, of which it had no keys yet.
     Numbered,
@@ -153,7 +153,7 @@ impl<'c, C: Causality> History<'c, C> {
         self.unclosed(&fold, stragglers.map(|one| RowConflict::of_whole(ConflictKind::Overlap, one, one)).collect())
     }
 
-    /// Returns, as overlaps, the doubts that steps have noted, and the updates that are concurrent with a step's change.
+    /// Returns, as overlaps, the doubts of steps, and the updates that are concurrent with a step's change.
     /// Such an update is none if the step has changed the row again after it. Times, and columns of which `is_quiet`
     /// holds, do not count.
     pub fn beside_steps(&self, is_quiet: impl Fn(&str) -> bool) -> Vec<(RowConflict<'_>, Loss)> {

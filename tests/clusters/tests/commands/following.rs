@@ -26,10 +26,10 @@ const HEALTH: &str = "SELECT status, ' ', message FROM gundb.check_health('migra
 const RUNS: &str = "SELECT coalesce(string_agg(step, ' '), '') FROM runs";
 const MIGRATOR: &str = "FROM pg_stat_activity WHERE backend_type = 'gundb migration'";
 
-struct Pair {
+pub struct Pair {
     servers: [Cluster; 2],
-    hub: Session,
-    north: Session,
+    pub hub: Session,
+    pub north: Session,
 }
 
 impl Pair {
@@ -41,7 +41,7 @@ impl Pair {
         Pair { north: servers[1].connect("north").await, hub, servers }
     }
 
-    async fn following() -> Pair {
+    pub async fn following() -> Pair {
         let pair = Pair::apart().await;
         let said = pair.at(1).says(&["join", &pair.invite(&pair.address()), "--owner", "shop", "--follow"]);
         has(said, "1 of 1 shared tables");
@@ -60,7 +60,7 @@ impl Pair {
         self.at(0).says(&["invite", "north", "--schema", "--accept", "any", "--address", address]).trim().to_owned()
     }
 
-    async fn migrate(&self, script: &str) -> i64 {
+    pub async fn migrate(&self, script: &str) -> i64 {
         self.hub.number(&format!("SELECT gundb.migrate($script${script}$script$)")).await
     }
 
@@ -69,17 +69,17 @@ impl Pair {
     }
 
     /// Waits until the hub says this of north.
-    async fn until_north(&self, part: &str) {
+    pub async fn until_north(&self, part: &str) {
         let status = "SELECT concat_ws(' ', step, state, problem) FROM gundb.schema_status WHERE site = 'north'";
         until_says(&self.hub, status, part).await;
     }
 
-    async fn cut(&self) {
+    pub async fn cut(&self) {
         self.north.run("SELECT gundb.pause_peer('hub')").await;
         until(&self.hub, "SELECT count(*) = 0 FROM pg_stat_activity WHERE usename = 'gundb_north'").await;
     }
 
-    async fn heal(&self) {
+    pub async fn heal(&self) {
         self.north.run("SELECT gundb.resume_peer('hub')").await;
     }
 
@@ -141,7 +141,11 @@ async fn follower_that_was_cut_off_runs_each_step_among_its_events() {
     north.run("SELECT gundb.follow_schema('hub', 'shop', until => 5)").await;
     pair.replace(5, "ALTER TABLE product ADD label text; UPDATE product SET label = name WHERE label IS NULL").await;
     pair.until_north("5 differs table public.product lacks column label text NOT NULL").await;
-    north.run("SET LOCAL gundb.share_ddl = off; ALTER TABLE product ALTER label SET NOT NULL").await;
+    north
+        .run(
+            "SET LOCAL gundb.share_ddl = off; ALTER TABLE product ALTER label SET NOT NULL, ALTER label SET DEFAULT ''",
+        )
+        .await;
     north.run("SELECT gundb.follow_schema('hub', 'shop', until => 5)").await;
     pair.until_north("5 held").await;
     north.run("SELECT gundb.follow_schema('hub', 'shop')").await;
@@ -405,7 +409,7 @@ async fn index_or_statistics_of_a_step_run_no_code_as_the_superuser() {
     pair.until_north("1 done").await;
     north.run("SET LOCAL gundb.share_ddl = off; SET LOCAL ROLE shop; ALTER TABLE product DROP price CASCADE").await;
     hub.run("UPDATE product SET price = 7; SELECT gundb.append('moves', 'Moved')").await;
-    until_says(north, "SELECT message FROM gundb.health", "has written to it since").await;
+    until_says(north, "SELECT message FROM gundb.health", "was dropped here, but another site has written it").await;
     north.run("SELECT gundb.self_check()").await;
     has(pair.at(1).fails(&["verify"]).1, "does not call function public.probe");
     assert_eq!(north.refusal("SELECT gundb.restamp(true)").await, "42501");

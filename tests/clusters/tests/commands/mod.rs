@@ -21,6 +21,7 @@ mod scopes;
 mod script;
 mod silence;
 mod sites;
+mod steps;
 mod syncs;
 mod world;
 mod years;

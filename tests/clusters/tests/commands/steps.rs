@@ -1,0 +1,197 @@
+//! Steps that a follower runs late, and the meaning of `done`.
+
+use super::following::Pair;
+use super::world::has;
+use crate::scripted::until;
+use crate::trust::until_says;
+use gundb_clusters::Session;
+
+const PRODUCTS: &str = "SELECT concat('[', string_agg(concat(name, ':', price), ' ' ORDER BY name), ']') FROM product";
+const PROBLEMS: &str = r#"
+    SELECT concat('[', string_agg(code || ': ' || message, ' ' ORDER BY code), ']') FROM gundb.problem
+     WHERE "check" IN ('migrations', 'conflicts', 'tables') AND status IN ('WARNING', 'CRITICAL')"#;
+
+async fn recording() -> Pair {
+    let pair = Pair::following().await;
+    pair.until_north("0 done").await;
+    pair.hub.run("SET ROLE app; SET gundb.share_ddl = on").await;
+    pair.hub.run("RESET ROLE; GRANT pg_monitor TO app; SET ROLE app").await;
+    pair
+}
+
+/// Returns the first command of a problem.
+async fn command_of(site: &Session, code: &str) -> String {
+    site.value(&format!("SELECT steps->0->>'command' FROM gundb.problem WHERE code = '{code}' LIMIT 1")).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn script_is_rehearsed_and_leaves_later_rows_alone() {
+    let pair = recording().await;
+    let Pair { hub, north, .. } = &pair;
+    for script in [
+        "UPDATE product SET price = price + 1",
+        "INSERT INTO product (price) VALUES (1)",
+        "INSERT INTO product (name) VALUES (''seed'')",
+        "CREATE TABLE copy AS SELECT id FROM product; ALTER TABLE copy ADD PRIMARY KEY (id)",
+        "CREATE TABLE kind (id int PRIMARY KEY); /* gundb.once */ INSERT INTO kind VALUES (1)",
+    ] {
+        assert_eq!(hub.refusal(&format!("SELECT gundb.migrate('{script}')")).await, "0A000", "{script}");
+    }
+    north.run("SELECT gundb.follow_schema('hub', 'shop', until => 1)").await;
+    pair.migrate("SELECT gundb.once('raise', 'UPDATE product SET price = price + 1')").await;
+    pair.until_north("1 done").await;
+    pair.cut().await;
+    north.run("INSERT INTO product (name, price) VALUES ('own', 0), ('doubtful', 0)").await;
+    pair.migrate("DELETE FROM product WHERE price = 0").await;
+    hub.run("INSERT INTO product (name, price) VALUES ('later', 0)").await;
+    pair.heal().await;
+    until_says(hub, PRODUCTS, "doubtful").await;
+    hub.run("UPDATE product SET name = 'renamed' WHERE name = 'doubtful'").await;
+    until_says(north, PRODUCTS, "renamed").await;
+    north.run("SELECT gundb.follow_schema('hub', 'shop')").await;
+    until_says(hub, PRODUCTS, "[lamp:41 later:0 renamed:0]").await;
+    until_says(hub, PROBLEMS, "[step_missed_write: Step 2 ran late at a follower, and left out 1 row").await;
+    assert_eq!(north.number("SELECT count(*) FROM pg_trigger WHERE tgname ~ 'pass_over'").await, 0);
+    hub.run("SELECT gundb.close_conflicts('product')").await;
+    until_says(north, PROBLEMS, "[]").await;
+
+    // Neither can be rehearsed.
+    pair.cut().await;
+    north.run("INSERT INTO product (name, price) VALUES ('own', 5)").await;
+    pair.migrate("DO 'BEGIN ALTER TABLE product ADD size int; UPDATE product SET price = price * 2; END'").await;
+    pair.heal().await;
+    until_says(hub, PRODUCTS, "[lamp:82 later:0 own:10 renamed:0]").await;
+    pair.migrate("CREATE TEMP TABLE new AS SELECT id, price * 2 AS n FROM product; UPDATE product p SET price = n FROM new WHERE new.id = p.id").await;
+    pair.until_north("4 done").await;
+    assert_eq!(north.value(PRODUCTS).await, "[lamp:164 later:0 own:20 renamed:0]");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn later_rows_of_other_tables_neither_mislead_a_script_nor_stop_a_step() {
+    let pair = recording().await;
+    let Pair { hub, north, .. } = &pair;
+    hub.run("CREATE TABLE offer (product int PRIMARY KEY); CREATE TABLE tag (id int PRIMARY KEY); INSERT INTO offer VALUES (1)").await;
+    hub.run("SELECT gundb.track_schema()").await;
+    until(north, "SELECT count(*) = 1 FROM pg_class WHERE relname = 'tag' AND relhastriggers").await;
+    north.run("SELECT gundb.follow_schema('hub', 'shop', until => 1)").await;
+    pair.migrate("DELETE FROM product WHERE id NOT IN (TABLE offer)").await;
+    hub.run("ALTER TABLE tag ADD name text NOT NULL").await;
+    hub.run("DELETE FROM offer; INSERT INTO tag VALUES (1, 'later')").await;
+    until(north, "SELECT count(*) = 1 FROM tag").await;
+    north.run("SELECT gundb.follow_schema('hub', 'shop')").await;
+    pair.until_north("3 done").await;
+    until_says(hub, PROBLEMS, "Step 2 ran late").await;
+    assert_eq!(north.value("SELECT concat(p.name, t.name) FROM product p, tag t").await, "lamplater");
+
+    pair.migrate("SELECT gundb.untrack_table('tag')").await;
+    pair.until_north("4 done").await;
+    hub.run("ALTER TABLE tag DROP CONSTRAINT tag_pkey; ALTER TABLE tag ADD CONSTRAINT pk PRIMARY KEY (id)").await;
+    pair.until_north("5 done").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn write_that_a_step_had_not_seen_is_converted_or_warns() {
+    let pair = recording().await;
+    let Pair { hub, north, .. } = &pair;
+    hub.run(
+        "CREATE TABLE note (id int PRIMARY KEY, body text); CREATE TABLE sale (year int PRIMARY KEY) PARTITION BY RANGE (year);
+         CREATE TABLE old_sale PARTITION OF sale FOR VALUES FROM (0) TO (10); INSERT INTO sale VALUES (1);
+         INSERT INTO note VALUES (1, 'first'); SELECT gundb.track_schema()",
+    )
+    .await;
+    pair.until_north("1 done").await;
+    pair.cut().await;
+    north
+        .run("UPDATE product SET price = 55; INSERT INTO note VALUES (2, 'second'); INSERT INTO sale VALUES (2)")
+        .await;
+    pair.migrate("ALTER TABLE product ADD cents int; UPDATE product SET cents = price * 100 WHERE cents IS DISTINCT FROM price * 100")
+        .await;
+    hub.run("DROP TABLE note, old_sale").await;
+    hub.run("CREATE TABLE note (id int PRIMARY KEY, body text); INSERT INTO note VALUES (1, 'anew'); SELECT gundb.track_schema()").await;
+    pair.heal().await;
+    pair.until_north("4 done").await;
+    until(hub, "SELECT cents = 5500 FROM product").await;
+    until_says(north, "SELECT concat('[', string_agg(body, ' '), ']') FROM note", "[anew]").await;
+    until(hub, "SELECT count(*) = 2 FROM gundb.problem WHERE code = 'removed_table_written'").await;
+    assert_eq!(hub.rows(&command_of(hub, "removed_table_written").await).await[0][0], "2");
+    hub.run("SELECT gundb.accept_schema()").await;
+    until_says(hub, PROBLEMS, "[]").await;
+
+    pair.cut().await;
+    north.run("UPDATE product SET name = 'lantern'").await;
+    hub.run("UPDATE product SET cents = NULL; INSERT INTO django_migrations (name) VALUES ('data')").await;
+    north.run("INSERT INTO note VALUES (7, 'own')").await;
+    hub.run("ALTER TABLE note ADD no serial").await;
+    pair.heal().await;
+    until_says(hub, PROBLEMS, "Step 5 has changed 1 row of").await;
+    until_says(hub, PROBLEMS, "Step 6 has added a serial column").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn everyday_migrations_stop_no_follower() {
+    let pair = recording().await;
+    let Pair { hub, north, .. } = &pair;
+    let migrations = [
+        "CREATE TYPE mood AS ENUM ('sad', 'glad'); CREATE SEQUENCE ticket;
+         CREATE TABLE job (id int PRIMARY KEY, state text CONSTRAINT known CHECK (state = 'new'), mood mood) PARTITION BY LIST (id);
+         CREATE TABLE job_rest PARTITION OF job DEFAULT; INSERT INTO job VALUES (1, 'new', 'sad'), (2, 'new', 'glad');
+         SELECT gundb.track_schema(skip => '{runs,ticket}')",
+        "ALTER TABLE job DROP CONSTRAINT known; UPDATE job SET state = 'open'; ALTER TABLE job ADD CHECK (state = 'open')",
+        "UPDATE job SET mood = 'glad'; CREATE TYPE new_mood AS ENUM ('glad', 'mad');
+         ALTER TABLE job ALTER mood TYPE new_mood USING mood::text::new_mood; DROP TYPE mood; ALTER TYPE new_mood RENAME TO mood",
+        "DELETE FROM job WHERE id = 1; CREATE TABLE job_1 PARTITION OF job FOR VALUES IN (1); INSERT INTO job VALUES (1, 'open', 'glad')",
+        "CREATE POLICY own ON job TO reader USING (false); ALTER POLICY own ON job USING (true)",
+        "ALTER POLICY own ON job TO reader; DROP POLICY own ON job; ALTER SEQUENCE product_id_seq RESTART WITH 5000 CACHE 1",
+        "RESET ROLE; ALTER TABLE product DISABLE TRIGGER ALL; ALTER TABLE product ENABLE TRIGGER ALL; SET ROLE app",
+        "CREATE TEMP TABLE scratch (a int, b int); CREATE STATISTICS both_columns ON a, b FROM scratch;
+         SET gundb.share_ddl = off; CREATE TABLE own (a int); SET gundb.share_ddl = on; CREATE INDEX ON product (price)",
+        "ALTER TABLE own ADD b int; CREATE INDEX ON own (b); DROP TABLE own; INSERT INTO django_migrations (name) VALUES ('second')",
+        "INSERT INTO django_migrations (name) VALUES ('third'); DELETE FROM django_migrations WHERE name = 'first'",
+    ];
+    for (migration, step) in migrations.into_iter().zip(1..) {
+        hub.run(migration).await;
+        pair.until_north(&format!("{step} done")).await;
+    }
+    for refused in ["CREATE TABLE copy (LIKE scratch)", "EXPLAIN ANALYZE CREATE TABLE copy AS TABLE product"] {
+        assert_eq!(hub.refusal(refused).await, "0A000", "{refused}");
+    }
+    let jobs = "SELECT string_agg(concat(tableoid::regclass, job), ' ' ORDER BY id) FROM job";
+    until_says(north, jobs, "job_1(1,open,glad) job_rest(2,open,glad)").await;
+    assert_eq!(north.value("SELECT string_agg(name, ' ' ORDER BY id) FROM django_migrations").await, "second third");
+    hub.run("RESET ROLE").await;
+    let last = hub.value("SELECT data->>'body' FROM tracked.gundb_schema ORDER BY hlc DESC LIMIT 1").await;
+    assert!(last.contains("third") && !last.contains("second"), "{last}");
+    until_says(hub, PROBLEMS, "[]").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn follower_is_done_only_with_the_whole_schema_and_no_wider_rights() {
+    let pair = recording().await;
+    let Pair { hub, north, .. } = &pair;
+    hub.run("CREATE FUNCTION run(text) RETURNS void LANGUAGE plpgsql AS 'BEGIN EXECUTE $1; END'").await;
+    hub.run("SELECT run('CREATE INDEX unsent ON product (price)')").await;
+    has(
+        hub.value(PROBLEMS).await,
+        "schema_unrecorded: This has changed without a step, so followers lack it: index public.unsent",
+    );
+    hub.run("SELECT gundb.accept_schema(); CREATE INDEX sent ON runs (step); SELECT run('ALTER TABLE runs ENABLE ROW LEVEL SECURITY')").await;
+    pair.until_north("2 differs table public.runs is () instead of (row security)").await;
+    north.run("SELECT gundb.accept_schema()").await;
+    until_says(hub, PROBLEMS, "[]").await;
+    north.run("SET gundb.share_ddl = off; DROP INDEX sent").await;
+    has(north.value(PROBLEMS).await, "index public.sent of table public.runs is missing");
+    north.run("CREATE INDEX sent ON runs (step)").await;
+
+    hub.run("ALTER DEFAULT PRIVILEGES FOR ROLE app REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC; CREATE FUNCTION secret() RETURNS int RETURN 1").await;
+    hub.run("RESET ROLE; CREATE VIEW names AS SELECT name FROM product; ALTER VIEW names OWNER TO reader").await;
+    pair.until_north("3 failed step 4 fails with error 42704").await;
+    assert_eq!(north.value("SELECT has_function_privilege('public', 'secret()', 'EXECUTE')").await, "f");
+    north.run("CREATE ROLE reader ROLE shop; GRANT CREATE ON SCHEMA public TO reader; SELECT gundb.follow_schema('hub', 'shop')").await;
+    pair.until_north("4 done").await;
+    assert_eq!(north.value("SELECT viewowner FROM pg_views WHERE viewname = 'names'").await, "reader");
+    north.run("ALTER SCHEMA public OWNER TO postgres; GRANT ALL ON SCHEMA public TO shop").await;
+    hub.run("REVOKE USAGE ON SCHEMA public FROM PUBLIC").await;
+    pair.until_north("A superuser of that site must run: SET gundb.share_ddl = off; REVOKE USAGE").await;
+    north.run("REVOKE USAGE ON SCHEMA public FROM PUBLIC; SELECT gundb.follow_schema('hub', 'shop')").await;
+    pair.until_north("5 done").await;
+}
