@@ -58,7 +58,12 @@ pub enum Doubt {
 impl Doubt {
     /// Returns the word for it in events.
     pub fn name(self) -> &'static str {
-        ["concurrent", "passed over", "inserted", "numbered"][self as usize]
+        match self {
+            Doubt::Concurrent => "concurrent",
+            Doubt::PassedOver => "passed over",
+            Doubt::Inserted => "inserted",
+            Doubt::Numbered => "numbered",
+        }
     }
 
     pub(super) fn named(name: &str) -> Option<Doubt> {
