@@ -1,8 +1,13 @@
 -- Data that an order would leave, or take, unasked.
-CREATE COLLATION any_case (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
 CREATE EXTENSION citext;
-CREATE TABLE person (id integer PRIMARY KEY, login citext UNIQUE, mail text COLLATE any_case UNIQUE);
-CREATE TABLE post (id integer PRIMARY KEY, login citext REFERENCES person (login), mail text COLLATE any_case REFERENCES person (mail));
+DO $$BEGIN
+    CREATE COLLATION any_case (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+    CREATE DOMAIN address AS text COLLATE any_case;
+EXCEPTION WHEN feature_not_supported THEN
+    CREATE DOMAIN address AS citext;  -- in a build without ICU
+END$$;
+CREATE TABLE person (id integer PRIMARY KEY, login citext UNIQUE, mail address UNIQUE);
+CREATE TABLE post (id integer PRIMARY KEY, login citext REFERENCES person (login), mail address REFERENCES person (mail));
 CREATE TABLE visit (id integer PRIMARY KEY, person integer REFERENCES person);
 SELECT count(*) FROM gundb.track_schema();
 INSERT INTO person VALUES (1, 'Ann', 'ann@example'), (2, 'Bob', NULL), (3, 'Cy', NULL);

@@ -25,11 +25,12 @@ SELECT concat(name, ': ', message) FROM gundb.health_checks() name, gundb.check_
  WHERE name <> ALL ('{UNRELATED_CHECKS}') AND name <> 'conflicts' AND status <> 'OK'
  UNION ALL
 SELECT concat('conflicts: ', message) FROM gundb.problem
- WHERE "check" = 'conflicts' AND code NOT IN ('overlaps', 'overlaps_uncounted')
+ WHERE "check" = 'conflicts' AND code NOT IN ('overlaps', 'overlaps_uncounted', 'number_lost', 'write_lost_to_move')
  UNION ALL
 SELECT concat('tables: ', message, ' ', what_to_do) FROM gundb.table_problems() WHERE status <> 'OK'"""
 
-# Orphans, clashes and overlaps are true results of merging, so their warnings are no alarms, and excuse no difference.
+# Orphans, clashes, overlaps and lost writes are true results of merging. Their warnings are no alarms,
+# and excuse no difference.
 MERGE_WARNING = re.compile(r"gundb\.orphans|gundb\.close_conflicts|refer to the forgotten row|held up: an overlap")
 
 PENDING = "SELECT concat_ws(' ', view, key, reason) FROM gundb.pending"
