@@ -460,7 +460,7 @@ async fn sites_of_both_versions_show_the_same_rows_after_each_move_between_scope
     let ((_new, hub, at_hub), old) = (hub(&Postgres::fifteen()).await, Cluster::start(&Postgres::previous(), &[]));
     hub.run(&format!("{TABLES}; INSERT INTO sale VALUES (1, 'north', NULL, 5); INSERT INTO line VALUES (1, 1)")).await;
     hub.run("INSERT INTO job VALUES (1, 0)").await;
-    hub.run(r#"SELECT gundb.track_schema(options => '{"sale": {"scope": "shop", "sum": ["total"]}, "line": {"parent": "sale", "by": "sale"}}')"#).await;
+    hub.run(r#"SELECT gundb.track_schema(options => '{"sale": {"scope": "shop", "sum": ["total"]}, "line": {"parent": "sale", "by": "sale"}, "job": {"scope": false}}')"#).await;
     let district = old.database("district").await;
     district.run(&format!("{TABLES}; SELECT gundb.set_site_name('district'), gundb.add_peer('hub', '{at_hub}')")).await;
     until(&district, "SELECT gundb.sync_now('hub')").await;
