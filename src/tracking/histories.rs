@@ -248,12 +248,14 @@ impl Histories<'_> {
         !marks.is_sorted_by(|a, b| self.contexts.follows(a, b))
     }
 
-    /// Returns true if a change may be a [loss](super::losses) although no other is concurrent with it.
+    /// Returns true if a change may be a [loss](super::losses) although no other is concurrent with it. A follower's
+    /// step may also end one.
     fn may_be_loss(&self, change: &Change) -> bool {
         let loses_value = |column: &DroppedColumn| {
             column.has_missed(self.stream.id, change) && change.notable_value(&column.property, None).is_some()
         };
         change.departure == Some(Departure::Scope)
+            || change.step.is_some() && Some(change.mark.site) != self.tracked.declarations.origin
             || self.cut.as_ref().is_some_and(|cut| change.mark.hlc < cut.before && !cut.covers(&change.mark))
             || self.dropped.iter().any(loses_value)
     }

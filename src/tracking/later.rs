@@ -43,6 +43,7 @@ struct Guard {
     passed: BTreeMap<Place, bool>,
     writable: BTreeMap<Part, bool>,
     has_skipped_insert: bool,
+    doubts_inserts: bool,
 }
 
 thread_local! {
@@ -83,9 +84,8 @@ pub fn raise(is_written: impl Fn(&str) -> bool) -> Result<()> {
             spi::as_table_owner(tracked.table, || catalog::set_pass_over(tracked.table, true))?;
         }
     }
-    if is_doubtful {
-        transaction::watch_changes();
-    }
+    GUARD.with_borrow_mut(|guard| guard.doubts_inserts |= is_doubtful);
+    transaction::watch_changes();
     Ok(())
 }
 
@@ -108,12 +108,24 @@ pub fn lower() -> Result<()> {
 pub fn finish() -> Result<()> {
     lower()?;
     let is_watched = transaction::with(|t| t.step.as_ref().is_some_and(|step| step.changed.is_some()));
-    let (Guard { moment: Some(moment), passed, .. }, true) = (GUARD.take(), is_watched) else { return Ok(()) };
+    let (Guard { moment: Some(moment), passed, doubts_inserts, .. }, true) = (GUARD.take(), is_watched) else {
+        return Ok(());
+    };
     write_all()?;
     let mut doubts = BTreeMap::<_, Vec<_>>::new();
-    let inserted = transaction::take_changes().into_iter().filter(|row| row.is_insert);
-    for ChangedRow { table, stream, key, .. } in inserted {
-        doubts.entry((table, stream, Doubt::Inserted)).or_default().push(key);
+    let mut converted = BTreeMap::<_, Vec<_>>::new();
+    for ChangedRow { table, stream, key, is_insert } in transaction::take_changes() {
+        if !is_insert {
+            converted.entry((table, stream)).or_default().push(key);
+        } else if doubts_inserts {
+            doubts.entry((table, stream, Doubt::Inserted)).or_default().push(key);
+        }
+    }
+    // The worker may have counted a write that the step had missed, and that it has now converted.
+    for ((table, stream), keys) in converted {
+        if table::find(table.into())?.is_some() {
+            catalog::note_contested(table.into(), StreamId::of_name(&stream), &keys)?;
+        }
     }
     let has_inserted = !doubts.is_empty();
     for ((table, stream, key), _) in passed.into_iter().filter(|(_, has_unseen)| *has_unseen || has_inserted) {

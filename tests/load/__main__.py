@@ -5,7 +5,7 @@ import sys
 import time
 from pathlib import Path
 
-from load import bulk, lines, locks, orphans, rows, tables, tpcb
+from load import bulk, lines, locks, orphans, rows, steps, tables, tpcb
 from load.bench import Bench, Scenario
 
 TESTS: dict[str, Scenario] = {
@@ -19,6 +19,7 @@ TESTS: dict[str, Scenario] = {
     "orphans": orphans.in_a_large_table,
     "plans": tables.kept_plans,
     "migration": tables.one_migration,
+    "steps": steps.many_steps,
     "health": tables.health_aside,
 }
 BENCHMARKS: dict[str, Scenario] = {

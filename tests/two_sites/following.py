@@ -21,6 +21,7 @@ SELECT format($$SELECT concat_ws(' ', %L, count(*), md5(string_agg(j::text, '' O
 NOT_COMPARED = re.compile(r"$|--|\\| +(START WITH|(NO )?(MIN|MAX)VALUE)\b|.* SET \(pg_attver=\d+\);")
 HISTORIES = "SELECT tablename FROM pg_tables WHERE schemaname = 'tracked' ORDER BY 1"
 LAST_STEP = "SELECT coalesce(max(step), 0) FROM gundb.migration"
+MISSED_WRITES = "SELECT DISTINCT subject FROM gundb.problem WHERE code = 'step_missed_write' ORDER BY 1"
 FAILED_STEP = """
 SELECT ARRAY[step::text, script, problem] FROM gundb.migration WHERE site = 'branch' AND state = 'failed'"""
 
@@ -93,6 +94,8 @@ def schema(site: Server) -> list[str]:
 class Upgrade(Day[App]):
     kind_of_sites = Following
     sites: Following
+    # Tables in which the hub's migrations fill rows that the branch changes meanwhile. Health must warn of them.
+    filled_tables: tuple[str, ...] = ()
 
     @abstractmethod
     def migrate(self) -> None:
@@ -127,6 +130,7 @@ class Upgrade(Day[App]):
         self.say("healed")
         self.await_steps()
         self.sites.await_keys()
+        self.close_missed_writes()
         with self.phase("new release"):
             self.use_new_release(self.branch)
             self.take_turns(self.branch, self.hub)
@@ -156,6 +160,14 @@ class Upgrade(Day[App]):
         self.say(f"{last} steps, {len(replaced)} replaced")
         problems = ask(hub.connection, "SELECT problem FROM gundb.migration WHERE state <> 'done'")
         self.expect(self.hub, "problems of steps", problems, [])
+
+    def close_missed_writes(self) -> None:
+        self.sites.sync()
+        self.sites.hub("SELECT gundb.review_conflicts()")
+        tables = ask(self.sites.hub.connection, MISSED_WRITES)
+        self.expect(self.hub, "tables with writes that a step has missed", tables, list(self.filled_tables))
+        for table in tables:
+            self.sites.hub(f"SELECT gundb.close_conflicts('{table}')")
 
     def expect_equal_sites(self) -> None:
         self.sites.sync()

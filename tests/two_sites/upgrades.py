@@ -87,6 +87,7 @@ class OldRedmine(Redmine):
 
 class RedmineUpgrade(Upgrade[Redmine], RedmineDay):
     application = OldRedmine
+    filled_tables = ("public.issues",)
 
     def migrate(self) -> None:
         for app in self.both:
