@@ -1,6 +1,7 @@
 //! Runs a script at the author, and then tries what a follower will do: run it on rows that it has changed already.
 //!
-//! Must hold: a script is judged by what it writes, never by its text. The rehearsal leaves nothing behind.
+//! Must hold: a script is judged by what it writes, never by its text. The rehearsal is rolled back, and
+//! leaves only gaps in sequences.
 
 use crate::catalog;
 use crate::error::{Error, Result, state};
