@@ -39,6 +39,15 @@ COMMENT ON TABLE gundb.accepted_breach IS
 SELECT pg_catalog.pg_extension_config_dump('gundb.accepted_breach',
     'WHERE EXISTS (SELECT FROM pg_catalog.pg_class c WHERE c.oid = relation)');
 
+CREATE TABLE gundb.rule_position (
+    relation oid         NOT NULL,
+    name     text        NOT NULL,
+    checked  gundb.clock NOT NULL,
+    PRIMARY KEY (relation, name)
+);
+COMMENT ON TABLE gundb.rule_position IS
+    'For the options references and unique of a large table: the events whose rows have been checked.';
+
 CREATE TABLE gundb.moving_value (
     relation oid  NOT NULL,
     stream   uuid NOT NULL,

@@ -48,7 +48,7 @@ pub use part::{Part, limits};
 pub use replica_mode::{in_replica_mode, is_replicated_write};
 pub use retries::{retry, retry_after_step, retry_due};
 pub use staged_json::write as as_json;
-pub use waiting::{each_waiting, waiting_clock};
+pub use waiting::{add_waiting, waiting_clock};
 
 use crate::apply::barrier::Barrier;
 use crate::apply::batch::Batch;

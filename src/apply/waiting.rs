@@ -6,8 +6,8 @@ use crate::error::Result;
 use crate::state::deferred::DeferredWork;
 use crate::state::shared;
 use gundb_core::Clock;
-use gundb_core::Event;
-use gundb_core::bundle::{WireLimits, decode_bundle};
+use gundb_core::bundle::WireLimits;
+use gundb_core::members::Readers;
 use std::collections::BTreeSet;
 
 /// Returns the clock of all waiting transactions.
@@ -21,15 +21,12 @@ pub fn waiting_clock() -> Result<Clock> {
     Ok(clock)
 }
 
-/// Passes the events of all waiting transactions, bundles and parts to `found`.
-pub fn each_waiting(limits: &WireLimits, mut found: impl FnMut(&[Event])) -> Result<()> {
+/// Tells `readers` of all waiting transactions, bundles and parts.
+pub fn add_waiting(readers: &mut Readers, limits: &WireLimits) -> Result<()> {
     for staged in catalog::staged(&catalog::staged_sites(None)?)? {
         if let StagedTransaction::Whole(transaction) = staged_json::read(&staged.document)? {
-            found(&transaction.events);
+            readers.add_waiting(&transaction.events);
         }
     }
-    catalog::each_buffered(|bytes| {
-        let bundles = decode_bundle(bytes, limits).into_iter();
-        bundles.flat_map(|bundle| bundle.transactions).for_each(|transaction| found(&transaction.events));
-    })
+    catalog::each_buffered(|bytes| readers.add_bundle(bytes, limits))
 }

@@ -1,11 +1,13 @@
 //! The application's objects, as the steps of a schema see them.
 
+use crate::catalog::argument::texts;
 use crate::catalog::tracked_schemas::{IS_PLAIN_TABLE, select};
 use crate::error::Result;
 use crate::pg::spi::arg;
 use crate::state::step::ShapedTable;
 use gundb_core::migration::Shapes;
 use pgrx::pg_sys::Oid;
+use std::collections::BTreeSet;
 
 /// Condition on `pg_class c`: it belongs neither to PostgreSQL nor to an extension.
 pub(super) const IS_OF_APPLICATION: &str = "
@@ -91,6 +93,41 @@ pub fn relation_facts(relation: Oid) -> Result<Option<RelationFacts>> {
         })
     })?;
     Ok(found.pop())
+}
+
+/// Returns the name of a function among the [objects](super::schema_objects).
+pub fn function_object(function: Oid) -> Result<String> {
+    let names = select("SELECT 'function ' || $1::regprocedure", &[arg::oid(function)], |row| row.text(1))?;
+    Ok(names.concat())
+}
+
+/// The way in which a statement has touched an object.
+pub struct Touched {
+    pub object: String,
+    /// True if it has defined the object anew; false if it has made another one depend on it.
+    pub is_replaced: bool,
+}
+
+/// Returns those of some untracked tables, views and functions that this transaction has touched since a command.
+pub fn touched_since(objects: &BTreeSet<String>, command: u32) -> Result<Vec<Touched>> {
+    let statement = "
+        WITH object (name, class, oid) AS (
+            SELECT name, 'pg_class'::regclass, c.oid
+              FROM pg_class c, concat(CASE WHEN c.relkind IN ('v', 'm') THEN 'view ' ELSE 'table ' END, c.oid::regclass) name
+             WHERE c.relkind IN ('r', 'p', 'v', 'm') AND name = ANY ($1)
+               AND NOT EXISTS (SELECT FROM pg_trigger t WHERE t.tgrelid = c.oid AND t.tgfoid = 'gundb.track'::regproc)
+             UNION ALL
+            SELECT name, 'pg_proc'::regclass, p.oid FROM pg_proc p, concat('function ', p.oid::regprocedure) name
+             WHERE p.oid >= 16384 AND name = ANY ($1))
+        SELECT o.name, bool_or(t.is_replaced)
+          FROM object o,
+               LATERAL (SELECT xmin, cmin, false FROM pg_depend WHERE (refclassid, refobjid, deptype) = (o.class, o.oid, 'n')
+                         UNION ALL SELECT xmin, cmin, true FROM pg_proc WHERE o.class = 'pg_proc'::regclass AND oid = o.oid
+                         UNION ALL SELECT xmin, cmin, true FROM pg_rewrite WHERE o.class = 'pg_class'::regclass AND ev_class = o.oid
+                       ) t (writer, command, is_replaced)
+         WHERE age(t.writer) <= 0 AND t.command::text::bigint >= $2 GROUP BY 1 ORDER BY 1";
+    let args = [texts(objects.iter().map(|name| Some(name.as_str()))), arg::int8(command.into())];
+    select(statement, &args, |row| Some(Touched { object: row.text(1)?, is_replaced: row.bool(2)? }))
 }
 
 pub fn has_extension(name: &str) -> Result<bool> {

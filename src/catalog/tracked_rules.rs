@@ -2,7 +2,7 @@
 //!
 //! Unsafe: the state of the transaction.
 
-use crate::catalog::argument::texts;
+use crate::catalog::argument::{clock_arg, texts};
 use crate::catalog::contested::keeps_losses;
 use crate::catalog::tracked_schemas::select;
 use crate::catalog::{key_index_of, qualified_name, quote_identifier, quote_literal, takes_options};
@@ -10,6 +10,7 @@ use crate::error::Result;
 use crate::pg::guc::GucGuard;
 use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner};
 use crate::pg::subtransaction::Subtransaction;
+use gundb_core::Clock;
 use gundb_core::tracked::Breaches;
 use pgrx::pg_sys::{self, Oid};
 use std::collections::BTreeMap;
@@ -124,6 +125,23 @@ pub fn record_rule(rule: &Rule, outcome: core::result::Result<&Breaches, &str>) 
     let Some(digests) = accepted.digests else { return Ok(()) };
     let digests = arg::array(pg_sys::INT8OID, digests.into_iter().map(|digest| Some(digest.into())));
     run("INSERT INTO gundb.accepted_breach VALUES ($1, $2, $3, $4)", &with(vec![digests]), |_| Some(())).map(drop)
+}
+
+/// Returns the events that the checks of a large table's rule have covered.
+pub fn rule_position(rule: &Rule) -> Result<Option<Clock>> {
+    let statement = "SELECT checked FROM gundb.rule_position WHERE relation = $1 AND name = $2";
+    let args = [arg::oid(rule.table), arg::text(&rule.name)];
+    if keeps_losses()? { Ok(run(statement, &args, |row| row.clock(1).ok()?)?.pop()) } else { Ok(None) }
+}
+
+/// Records that, and deletes the positions of rules that are gone.
+pub fn set_rule_position(rule: &Rule, checked: &Clock) -> Result<()> {
+    let statement = "
+        WITH gone AS (DELETE FROM gundb.rule_position
+                       WHERE (relation, name) NOT IN (SELECT relation::oid, name FROM gundb.table_rule UNION SELECT $1, $2))
+        INSERT INTO gundb.rule_position AS p VALUES ($1, $2, $3)
+            ON CONFLICT (relation, name) DO UPDATE SET checked = $3 WHERE p.checked <> $3";
+    run(statement, &[arg::oid(rule.table), arg::text(&rule.name), clock_arg(checked)?], |_| Some(())).map(drop)
 }
 
 fn breaches(count: i64, digests: Option<Vec<String>>) -> Breaches {

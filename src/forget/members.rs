@@ -63,9 +63,9 @@ pub fn requests(log: &Database, members: &Members) -> Result<Vec<Request>> {
     let transfers =
         if catalog::keeps_transfers()? { catalog::all_transfers()?.into_values().collect() } else { Vec::new() };
     let (consumers, unanswered_peers) = (catalog::consumer_positions()?, unanswered_peers()?);
-    let mut readers = Readers { consumers, unanswered_peers, transfers, waiting: Vec::new() };
+    let mut readers = Readers { consumers, unanswered_peers, transfers, ..Readers::default() };
     if log.records()?.iter().any(Record::may_be_done) {
-        apply::each_waiting(&apply::limits(), |events| readers.add_waiting(events))?;
+        apply::add_waiting(&mut readers, &apply::limits())?;
     }
     let mut requests = members.requests(log, &readers)?;
     let streams: BTreeSet<_> =

@@ -29,7 +29,7 @@ impl SchemaNote for Known {
     const NAME: &str = "objects";
 }
 
-/// The tables, views and indexes that the author has created with `gundb.share_ddl` off.
+/// The tables, views, indexes and functions that the author has created with `gundb.share_ddl` off.
 #[derive(Serialize, Deserialize, Default, Clone, PartialEq)]
 struct Local(BTreeSet<String>);
 
@@ -134,14 +134,14 @@ pub fn commit(draft: &mut Draft) -> Result<ObjectChanges> {
     // Other sessions have accounted for what they have committed meanwhile.
     let is_new = |name: &String| known.as_ref().is_none_or(|known| !agree(known.0.get(name), now.get(name)));
     draft.local_objects.retain(|name, _| is_new(name));
-    draft.shared_objects.retain(|name, _| is_new(name));
     let old = Local::read()?.unwrap_or_default();
+    draft.shared_objects.retain(|name, has_existed| is_new(name) || !*has_existed && old.0.contains(name));
     let mut local = old.clone();
-    let is_relation = |name: &str| match name.split_once(PART) {
+    let may_be_local = |name: &str| match name.split_once(PART) {
         Some((_, part)) => part.starts_with("index "),
-        None => name.starts_with("table ") || name.starts_with("view "),
+        None => ["table ", "view ", "function "].iter().any(|kind| name.starts_with(kind)),
     };
-    let created = draft.local_objects.iter().filter(|(name, has_existed)| !**has_existed && is_relation(name));
+    let created = draft.local_objects.iter().filter(|(name, has_existed)| !**has_existed && may_be_local(name));
     local.0.extend(created.map(|(name, _)| name.clone()));
     local.0.retain(|name| now.contains_key(name) || name.contains(PART) && now.contains_key(whole_of(name)));
     local.0.retain(|name| draft.shared_objects.get(name) != Some(&false));
@@ -198,7 +198,23 @@ pub fn absorb_step(changes: &ObjectChanges) -> Result<()> {
 
 /// Returns true if the author has created an object for itself alone.
 pub fn is_local(name: &str) -> Result<bool> {
-    Ok(Local::read()?.is_some_and(|local| local.0.contains(name)))
+    let is_shared_now = transaction::with(|t| t.step.as_ref()?.shared_objects.get(name).copied()) == Some(false);
+    Ok(!is_shared_now && Local::read()?.is_some_and(|local| local.0.contains(name)))
+}
+
+/// Runs after a recorded statement that began with a command. A local object that it has defined anew is shared from
+/// now on. Returns one that it relies on, and that followers lack.
+pub fn lacking_since(command: u32) -> Result<Option<String>> {
+    let Some(Local(mut local)) = Local::read()? else { return Ok(None) };
+    transaction::with(|t| {
+        local.retain(|name| t.step.as_ref().is_none_or(|draft| draft.shared_objects.get(name) != Some(&false)));
+    });
+    let touched = if local.is_empty() { Vec::new() } else { catalog::touched_since(&local, command)? };
+    let (replaced, needed) = touched.into_iter().partition::<Vec<_>, _>(|one| one.is_replaced);
+    for one in replaced {
+        transaction::with(|t| t.step.get_or_insert_default().shared_objects.insert(one.object, false));
+    }
+    Ok(needed.into_iter().next().map(|one| one.object))
 }
 
 /// Returns true if followers have an object.

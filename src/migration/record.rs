@@ -192,7 +192,7 @@ pub fn after(recording: Recording, statement: Statement, text: &str) -> Result<(
         Recording::Block(outer) => DO_DEPTH.set(outer),
         Recording::Local => {}
         Recording::Ddl(before) if before == written::counter() && !statement.is_concurrent() => {}
-        Recording::Ddl(_) => spi::with_latest_snapshot(|| {
+        Recording::Ddl(before) => spi::with_latest_snapshot(|| {
             if statement.created_view()?.map(|view| is_shared_relation(statement, view)).transpose()? == Some(false) {
                 return Ok(());
             }
@@ -204,6 +204,17 @@ pub fn after(recording: Recording, statement: Statement, text: &str) -> Result<(
                 );
             }
             refuse_unfit(statement)?;
+            // A statement with CONCURRENTLY has committed by now.
+            if !statement.is_concurrent()
+                && let Some(object) = account::lacking_since(before)?
+            {
+                let detail = format!("It needs the {object}, which was created for this site alone.");
+                return Err(cannot_record(
+                    statement.tag(),
+                    &detail,
+                    "If followers have that too, use gundb.migrate().",
+                ));
+            }
             script::part(vec![text.to_owned()]).and_then(author::add_to_step)?;
             removal::after_statement(statement.tag())
         })?,
@@ -273,18 +284,33 @@ fn cannot_record(tag: &str, detail: &str, hint: &str) -> Failure {
     error.detail(detail.to_owned()).hint(format!("{hint}{TO_KEEP_LOCAL}")).into()
 }
 
-/// Returns true if a statement is only about relations that were created with `gundb.share_ddl` off.
+/// Returns true if a statement is only about relations and functions that were created with `gundb.share_ddl` off.
 fn is_of_local_objects(statement: Statement) -> Result<bool> {
     let mut names = Vec::new();
     for target in statement.targets()? {
-        match if let Target::Relation(Some(relation)) = target { catalog::relation_facts(relation)? } else { None } {
-            Some(facts) if is_local(&facts)? => names.push(facts.name),
-            _ => return Ok(false),
+        match local_name(&target)? {
+            Some(name) => names.push(name),
+            None => return Ok(false),
         }
     }
     let message =
         format!("\"{}\" was created for this site alone, so the statement is not recorded", names.join("\", \""));
     boundary::notice(message).map(|()| true)
+}
+
+/// Returns the name of an object if it is local.
+fn local_name(target: &Target) -> Result<Option<String>> {
+    match target {
+        Target::Relation(Some(relation)) => match catalog::relation_facts(*relation)? {
+            Some(facts) if is_local(&facts)? => Ok(Some(facts.name)),
+            _ => Ok(None),
+        },
+        Target::Function(function, _) => {
+            let object = catalog::function_object(*function)?;
+            Ok(account::is_local(&object)?.then(|| object.trim_start_matches("function ").to_owned()))
+        }
+        _ => Ok(None),
+    }
 }
 
 /// A table that is tracked has become part of the schema.
@@ -315,7 +341,7 @@ fn verdicts(statement: Statement) -> Result<Vec<bool>> {
             }
             Target::Extension(name) => !["gundb", "pg_repack"].contains(&name.as_str()),
             Target::OfServer => false,
-            Target::Other(schema) => schema.as_deref().is_none_or(is_shared_schema),
+            Target::Function(_, schema) | Target::Other(schema) => schema.as_deref().is_none_or(is_shared_schema),
         });
     }
     Ok(verdicts)

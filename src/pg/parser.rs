@@ -14,6 +14,7 @@ use std::ffi::CString;
 // Unguarded bindings, so that `try_pg` receives the complete error.
 unsafe extern "C-unwind" {
     fn pg_parse_query(text: *const c_char) -> *mut pg_sys::List;
+    fn LookupFuncWithArgs(kind: pg_sys::ObjectType::Type, name: *mut pg_sys::ObjectWithArgs, missing_ok: bool) -> Oid;
     fn RangeVarGetCreationNamespace(name: *const pg_sys::RangeVar) -> Oid;
     fn RangeVarGetRelidExtended(
         relation: *const pg_sys::RangeVar,
@@ -37,6 +38,8 @@ pub enum Target {
         schema: String,
         name: String,
     },
+    /// A function or procedure that exists, with its schema if the statement names that.
+    Function(Oid, Option<String>),
     Extension(String),
     /// An object of the server, or of its connections to others.
     OfServer,
@@ -303,7 +306,14 @@ impl Statement {
                 T_CreateFunctionStmt => Ok(qualified(self.node::<pg_sys::CreateFunctionStmt>().funcname)),
                 T_CreateEnumStmt => Ok(qualified(self.node::<pg_sys::CreateEnumStmt>().typeName)),
                 T_AlterEnumStmt => Ok(qualified(self.node::<pg_sys::AlterEnumStmt>().typeName)),
-                T_AlterFunctionStmt => Ok(qualified((*self.node::<pg_sys::AlterFunctionStmt>().func).objname)),
+                T_AlterFunctionStmt => {
+                    let node = self.node::<pg_sys::AlterFunctionStmt>();
+                    object(node.objtype, node.func.cast())
+                }
+                T_AlterOwnerStmt if is_function(self.node::<pg_sys::AlterOwnerStmt>().objectType) => {
+                    let node = self.node::<pg_sys::AlterOwnerStmt>();
+                    object(node.objectType, node.object)
+                }
                 T_CreateDomainStmt => Ok(qualified(self.node::<pg_sys::CreateDomainStmt>().domainname)),
                 T_CreateExtensionStmt => {
                     Ok(Target::Extension(text(self.node::<pg_sys::CreateExtensionStmt>().extname)))
@@ -410,6 +420,10 @@ unsafe fn qualified(names: *const pg_sys::List) -> Target {
     }
 }
 
+fn is_function(kind: pg_sys::ObjectType::Type) -> bool {
+    [OBJECT_FUNCTION, OBJECT_PROCEDURE, OBJECT_ROUTINE].contains(&kind)
+}
+
 /// Reads a name as DROP, COMMENT and GRANT have it.
 unsafe fn object(kind: pg_sys::ObjectType::Type, name: *mut pg_sys::Node) -> Result<Target> {
     // SAFETY: the caller's node, or null; it is read as what its tag says.
@@ -427,7 +441,17 @@ unsafe fn object(kind: pg_sys::ObjectType::Type, name: *mut pg_sys::Node) -> Res
                 named(pg_sys::list_delete_last(pg_sys::list_copy(name.cast())))
             }
             (_, T_RangeVar) => relation(name.cast()).map(Target::Relation),
-            (_, T_ObjectWithArgs) => Ok(qualified((*name.cast::<pg_sys::ObjectWithArgs>()).objname)),
+            (_, T_ObjectWithArgs) => {
+                let found = if is_function(kind) {
+                    try_pg(|| LookupFuncWithArgs(kind, name.cast(), true))?
+                } else {
+                    Oid::INVALID
+                };
+                Ok(match qualified((*name.cast::<pg_sys::ObjectWithArgs>()).objname) {
+                    Target::Other(schema) if found != Oid::INVALID => Target::Function(found, schema),
+                    other => other,
+                })
+            }
             (_, T_TypeName) => Ok(qualified((*name.cast::<pg_sys::TypeName>()).names)),
             // A schema, or all objects of a kind in it.
             (_, T_String) => Ok(Target::Other(Some(text((*name.cast::<pg_sys::String>()).sval)))),

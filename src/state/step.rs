@@ -108,6 +108,8 @@ pub struct Draft {
     pub statement: StatementActs,
     /// The first changed rows, while they are watched.
     pub changed: Option<Vec<ChangedRow>>,
+    /// True if all inserted rows are among those, since each will get a warning.
+    pub doubts_inserts: bool,
     /// Ranges whose partitions were empty when they left.
     pub emptied: Vec<NamedRange>,
     /// True if a partition was detached concurrently. That gives it a constraint which it does not get at followers.
@@ -119,11 +121,15 @@ pub struct Draft {
 }
 
 impl Draft {
-    /// Maximum rows in `changed`.
+    /// Maximum rows in `changed`, besides doubtful inserts.
     const CHANGED_MAX: usize = 100_000;
 
-    pub fn note_changed(&mut self, row: impl Fn() -> ChangedRow) {
-        self.changed.iter_mut().filter(|all| all.len() < Self::CHANGED_MAX).for_each(|all| all.push(row()));
+    pub fn note_changed(&mut self, is_insert: bool, row: impl Fn() -> ChangedRow) {
+        let is_wanted = is_insert && self.doubts_inserts;
+        self.changed
+            .iter_mut()
+            .filter(|all| is_wanted || all.len() < Self::CHANGED_MAX)
+            .for_each(|all| all.push(row()));
     }
 }
 

@@ -397,7 +397,7 @@ impl<'a> Writer<'a> {
             appender.note_step(&mut event, step);
             let (table, is_insert) = (self.tracked.table.to_u32(), event.kind == INSERTED);
             let row = || ChangedRow { table, stream: appender.stream.name.clone(), key: event.key.clone(), is_insert };
-            transaction::with(|t| t.step.iter_mut().for_each(|step| step.note_changed(row)));
+            transaction::with(|t| t.step.iter_mut().for_each(|step| step.note_changed(is_insert, row)));
         }
         if event.id.is_some() {
             appender.note(&mut event, PAIRED, Json::Bool(true));

@@ -43,7 +43,6 @@ struct Guard {
     passed: BTreeMap<Place, bool>,
     writable: BTreeMap<Part, bool>,
     has_skipped_insert: bool,
-    doubts_inserts: bool,
 }
 
 thread_local! {
@@ -84,8 +83,8 @@ pub fn raise(is_written: impl Fn(&str) -> bool) -> Result<()> {
             spi::as_table_owner(tracked.table, || catalog::set_pass_over(tracked.table, true))?;
         }
     }
-    GUARD.with_borrow_mut(|guard| guard.doubts_inserts |= is_doubtful);
     transaction::watch_changes();
+    transaction::with(|t| t.step.get_or_insert_default().doubts_inserts |= is_doubtful);
     Ok(())
 }
 
@@ -107,8 +106,9 @@ pub fn lower() -> Result<()> {
 /// Ends the step. Marks the rows that a person must look at.
 pub fn finish() -> Result<()> {
     lower()?;
-    let is_watched = transaction::with(|t| t.step.as_ref().is_some_and(|step| step.changed.is_some()));
-    let (Guard { moment: Some(moment), passed, doubts_inserts, .. }, true) = (GUARD.take(), is_watched) else {
+    let watched =
+        transaction::with(|t| t.step.as_ref().filter(|step| step.changed.is_some()).map(|step| step.doubts_inserts));
+    let (Guard { moment: Some(moment), passed, .. }, Some(doubts_inserts)) = (GUARD.take(), watched) else {
         return Ok(());
     };
     write_all()?;

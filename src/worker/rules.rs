@@ -7,8 +7,10 @@ use crate::catalog::{self, Rule};
 use crate::error::{Result, state};
 use crate::log::run;
 use crate::pg::activity;
+use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::guc::GucGuard;
 use crate::settings;
+use crate::tracking::options::column_rules::{self, KeyCheck};
 use crate::tracking::options::rules::{self, PENDING};
 use crate::tracking::table;
 use crate::worker::child::{self, Child};
@@ -16,6 +18,7 @@ use crate::worker::chore::chore;
 use crate::worker::event_loop;
 use crate::worker::transaction::{TransactionError, transaction};
 use core::ffi::c_int;
+use gundb_core::Clock;
 use gundb_core::forget::DAY_MS;
 use gundb_core::tracked::Breaches;
 use pgrx::pg_sys::{Datum, Oid};
@@ -106,18 +109,33 @@ fn check_all() -> Result<()> {
         return Ok(());
     }
     let are_joining = chore(WHAT, are_tables_joining)? != Some(false);
+    chore(WHAT, renew_queries)?;
     for rule in chore(WHAT, catalog::table_rules)?.unwrap_or_default() {
         activity::report_active(c"gundb: check declared rules");
         let outcome = if are_joining { Err(PENDING.to_owned()) } else { check(&rule) };
         if event_loop::is_stopped() {
             break;
         }
-        chore(WHAT, || {
-            catalog::record_rule(&rule, outcome.as_ref().map_err(String::as_str))?;
-            // A table that the query names may have been renamed, or created by now.
-            let failing = outcome.as_ref().is_err_and(|why| why != PENDING).then(|| table::find(rule.table));
-            failing.transpose()?.flatten().map_or(Ok(()), |tracked| rules::derive(&tracked))
+        chore(WHAT, || match &outcome {
+            Ok(Checked { breaches, position }) => {
+                breaches.iter().try_for_each(|breaches| catalog::record_rule(&rule, Ok(breaches)))?;
+                position.iter().try_for_each(|position| catalog::set_rule_position(&rule, position))
+            }
+            Err(why) => catalog::record_rule(&rule, Err(why)),
         })?;
+    }
+    Ok(())
+}
+
+/// A table that a query names may have been renamed or created by now, or may have gained scopes. One that is locked
+/// keeps its queries until the next check.
+fn renew_queries() -> Result<()> {
+    let mut tables =
+        Vec::from_iter(catalog::table_rules()?.iter().filter(|rule| !rule.is_check).map(|rule| rule.table));
+    tables.dedup();
+    for table in tables {
+        let renew = || table::find(table)?.map_or(Ok(()), |tracked| rules::derive(&tracked));
+        _ = attempt(LockTimeout::Short, renew)?;
     }
     Ok(())
 }
@@ -129,8 +147,15 @@ fn are_tables_joining() -> Result<bool> {
     Ok(tracked.iter().any(|(_, stream)| is_blank(stream)) || !catalog::waiting_tables()?.is_empty())
 }
 
-/// Returns the rows that break a rule, or the reason why they are not known.
-fn check(rule: &Rule) -> core::result::Result<Breaches, String> {
+struct Checked {
+    /// The rows that break the rule; None if a check by key has shown that there is no new one.
+    breaches: Option<Breaches>,
+    /// The events that are checked now, if the next check can go by key.
+    position: Option<Clock>,
+}
+
+/// Returns the result of a rule, or the reason why there is none.
+fn check(rule: &Rule) -> core::result::Result<Checked, String> {
     let outcome = transaction(|| {
         if catalog::has_late_rows()? {
             return Ok(None);
@@ -138,7 +163,15 @@ fn check(rule: &Rule) -> core::result::Result<Breaches, String> {
         let _limited = GucGuard::new(c"lock_timeout", c"500ms");
         // SAFETY: PostgreSQL has registered the timeout for this process.
         unsafe { enable_timeout_after(STATEMENT_TIMEOUT, settings::rule_timeout_ms()) };
-        catalog::find_breaches(rule.table, &rule.query, true).map(Some)
+        let is_kept =
+            rule.obstacle.is_none() && !is_due(rule) && rule.counts.is_some_and(|(first, last)| first == last);
+        let checked = if is_kept { catalog::rule_position(rule)? } else { None };
+        let by_key = column_rules::check_by_key(rule, checked.as_ref())?;
+        let breaches = match by_key {
+            Some(KeyCheck { is_intact: true, .. }) => None,
+            _ => Some(catalog::find_breaches(rule.table, &rule.query, true)?),
+        };
+        Ok(Some(Checked { breaches, position: by_key.map(|by_key| by_key.held) }))
     });
     // SAFETY: as above.
     unsafe { disable_timeout(STATEMENT_TIMEOUT, false) };

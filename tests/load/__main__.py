@@ -17,6 +17,7 @@ TESTS: dict[str, Scenario] = {
     "whole": tpcb.whole_transactions,
     "rows": rows.old_and_large,
     "orphans": orphans.in_a_large_table,
+    "rules": orphans.declared_rules,
     "plans": tables.kept_plans,
     "migration": tables.one_migration,
     "steps": steps.many_steps,

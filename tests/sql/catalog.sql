@@ -45,7 +45,7 @@ FROM pg_class c
 JOIN pg_depend d ON d.classid = 'pg_class'::regclass AND d.objid = c.oid AND d.deptype = 'e'
 JOIN pg_extension e ON d.refobjid = e.oid AND e.extname = 'gundb'
 WHERE c.relkind IN ('r', 'S') AND c.oid NOT IN ('gundb.event'::regclass, 'gundb.place'::regclass, 'gundb.peer_state'::regclass, 'gundb.comparison'::regclass)
-  AND c.relname NOT IN ('ignored_event', 'forget_original', 'forget_reference', 'forget_searched', 'invitation', 'storage_key', 'report', 'contested', 'contested_search', 'transfer', 'walk', 'differing_key', 'commit_request', 'table_failure', 'orphan_count', 'moving_value') AND c.oid <> ALL (coalesce(e.extconfig, '{}'))
+  AND c.relname NOT IN ('ignored_event', 'forget_original', 'forget_reference', 'forget_searched', 'invitation', 'storage_key', 'report', 'contested', 'contested_search', 'transfer', 'walk', 'differing_key', 'commit_request', 'table_failure', 'orphan_count', 'rule_position', 'moving_value') AND c.oid <> ALL (coalesce(e.extconfig, '{}'))
 ORDER BY 1;
 
 -- Each operator has an argument of one of the extension's types, so none shadows one of PostgreSQL's.

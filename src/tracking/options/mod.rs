@@ -11,8 +11,10 @@
 //! | `draws` | the sequences that defaults reach |
 //! | `home` | rows that only one site may change |
 //! | `rules` | queries that should return no rows |
+//! | `column_rules` | those that `references` and `unique` declare, and their check by key |
 //! | `health` | problems with all of these |
 
+pub mod column_rules;
 pub mod declare;
 pub mod definitions;
 pub mod draws;

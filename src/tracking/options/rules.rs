@@ -6,10 +6,11 @@ use crate::catalog::{self, Queries, Rule, quote_identifier};
 use crate::error::{Error, Result, state};
 use crate::log::run;
 use crate::pg::subtransaction;
+use crate::tracking::options::column_rules;
 use crate::tracking::table::Tracked;
 use gundb_core::forget::DAY_MS;
 use gundb_core::health::{Code, Problem};
-use gundb_core::tracked::options::{TableOptions, listed};
+use gundb_core::tracked::options::TableOptions;
 use gundb_core::{Hlc, quantity};
 use pgrx::pg_sys::Oid;
 
@@ -51,29 +52,7 @@ pub fn derive(tracked: &Tracked) -> Result<()> {
 }
 
 fn queries(tracked: &Tracked, options: &TableOptions) -> Result<Queries> {
-    let (label, mut queries) = (catalog::quoted_table(tracked.table)?, Queries::new());
-    for (property, parent) in options.references.iter().flatten() {
-        let Some(column) = tracked.column(property) else { continue };
-        // Without the parent the query fails, which health tells.
-        let key = catalog::keyed_neighbour(tracked.table, parent)?.map_or_else(|| "id".to_owned(), |(_, key)| key);
-        let parent_label = catalog::quote_table(&catalog::qualified_name(tracked.table)?.schema, parent)?;
-        let (own, key) = (quote_identifier(&column.name), quote_identifier(&key));
-        let is_set = if column.scale.is_some() { " > 0" } else { "::pg_catalog.text <> ''" };
-        let query = format!(
-            "SELECT * FROM {label} c WHERE c.{own}{is_set} AND NOT EXISTS (SELECT FROM {parent_label} p WHERE p.{key} = c.{own})"
-        );
-        queries.insert(format!("{property} refers to {parent}"), query);
-    }
-    for group in listed(&options.unique) {
-        let names = group.iter().map(|property| Some(tracked.column(property)?.name.as_str()));
-        let Some(names) = names.collect::<Option<Vec<_>>>().filter(|names| !names.is_empty()) else { continue };
-        let list = Vec::from_iter(names.iter().map(|name| quote_identifier(name))).join(", ");
-        let query = format!(
-            "SELECT * FROM {label} WHERE ({list}) IN (SELECT {list} FROM {label} GROUP BY {list} HAVING count(*) > 1)"
-        );
-        queries.insert(format!("unique {}", group.join(", ")), query);
-    }
-    Ok(queries)
+    Ok(column_rules::of(tracked, options)?.into_iter().map(|rule| (rule.name.clone(), rule.query(None))).collect())
 }
 
 /// Returns the problems of all rules.

@@ -2,29 +2,19 @@
 //!
 //! Must hold: each orphan that arriving events make is found by its key, or by a walk that begins after them.
 
-use crate::catalog::{self, Link, SMALL_PAGES_MAX, quote_identifier, quote_literal};
+use crate::catalog::{self, Link, SMALL_PAGES_MAX};
 use crate::error::Result;
-use crate::log::run;
-use crate::pg::scan::{self, EventScan, Stored, Visibility};
-use crate::pg::{jsonb, partition, spi};
+use crate::pg::{partition, spi};
 use crate::tracking::column::Column;
-use crate::tracking::forget::readable_key;
+use crate::tracking::orphans::changed_keys::{KEYS_MAX, Search, condition};
 use crate::tracking::orphans::links;
 use crate::tracking::table::{self, Tracked};
-use crate::view::build::clock_of;
-use crate::view::online_build::with_stream;
-use gundb_core::tracked::{CARRIED, DELETED, INSERTED, UPDATED};
-use gundb_core::{Clock, Dot};
+use gundb_core::Clock;
 use pgrx::pg_sys::Oid;
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::ControlFlow;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
-/// Maximum keys that one step checks, and that are remembered. For more, the table is walked.
-const KEYS_MAX: usize = 2_000;
-/// Maximum events that one step reads. For more, the table is walked.
-const EVENTS_MAX: u64 = 20_000;
 /// Pages that one step of a walk reads.
 const PAGES_AT_ONCE: u64 = 128;
 const WALK_EVERY: Duration = Duration::from_secs(86_400);
@@ -189,9 +179,14 @@ impl Watch {
                 Some(streams) => streams.iter().filter_map(|name| table.part_in(name)).collect(),
                 None => table.parts()?,
             };
+            let columns = if is_child { &self.link.by } else { &self.link.to };
+            // A foreign key has checked this site's own writes.
+            let search = Search { columns, is_child, skips_own: self.link.foreign_key.is_some() };
             for part in parts {
                 let keys = if is_child { &mut children } else { &mut parents };
-                let (held, has_all) = self.read_events(&part, is_child, news.is_none(), keys)?;
+                // The events at the first look are left to the first walk.
+                let checked = news.as_ref().map(|_| self.checked.get(part.stream_name()).cloned().unwrap_or_default());
+                let (held, has_all) = search.add_keys(&part, checked.as_ref(), keys)?;
                 read.insert(part.stream_name().to_owned(), held);
                 is_complete &= has_all;
             }
@@ -229,48 +224,6 @@ impl Watch {
         } else {
             Ok(())
         }
-    }
-
-    /// Adds the keys of a part's new events that may have broken the link. Returns the part's clock, and false if
-    /// there are too many. The events at the first look are left to the first walk.
-    fn read_events(
-        &self,
-        part: &Tracked,
-        is_child: bool,
-        is_first: bool,
-        keys: &mut BTreeSet<String>,
-    ) -> Result<(Clock, bool)> {
-        let names = if is_child { &self.link.by } else { &self.link.to };
-        let is_linked = |property: &str| part.column(property).is_some_and(|column| names.contains(&column.name));
-        let matters = |event: &Stored| match event.kind {
-            UPDATED => jsonb::members_where(event.data, is_linked).is_some_and(|values| !values.is_empty()),
-            INSERTED => is_child,
-            DELETED => !is_child,
-            kind => kind != CARRIED,
-        };
-        with_stream(part.stream_table()?, |relation, stream| {
-            let (held, here) = (clock_of(stream, Visibility::Snapshot)?, run::site()?);
-            let checked = self.checked.get(&stream.name).cloned().unwrap_or_default();
-            // A foreign key has checked this site's own writes.
-            let new = held.difference(&checked);
-            let new = new.iter().filter(|head| (head.site != here || self.link.foreign_key.is_none()) && !is_first);
-            let lanes = Vec::from_iter(new.map(|head| (head, checked.get(head.site, head.stream, head.lane))));
-            if lanes.iter().map(|(head, after)| head.seq - after).sum::<u64>() > EVENTS_MAX {
-                return Ok((held, false));
-            }
-            for (Dot { site, lane, .. }, after) in lanes {
-                let which = EventScan::Lane { index: stream.primary_key, site, lane, after };
-                let found = |event: &Stored| {
-                    keys.extend(
-                        event.key.filter(|key| part.without_prefix(key).is_some() && matters(event)).map(str::to_owned),
-                    );
-                    Ok(if keys.len() > KEYS_MAX { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
-                };
-                // SAFETY: the relation is open.
-                unsafe { scan::walk(relation, which, Visibility::Snapshot, found)? };
-            }
-            Ok((held, keys.len() <= KEYS_MAX))
-        })
     }
 
     /// Checks the next pages of the child. Returns true at its end.
@@ -320,28 +273,4 @@ impl Watch {
 /// Returns those of a table's keys whose rows do not show all their events yet.
 fn late_among(table: &Tracked, keys: &BTreeSet<String>) -> Result<BTreeSet<String>> {
     Ok(catalog::late_stamps(table.table.into(), keys.iter().map(String::as_str))?.into_keys().collect())
-}
-
-/// Returns the condition that the row `c` has one of a table's keys. `name` gives the column of `c` for each of theirs.
-fn condition(
-    table: &Tracked,
-    name: impl Fn(&Column) -> Option<String>,
-    keys: &BTreeSet<String>,
-) -> Result<Option<String>> {
-    let columns = Vec::from_iter(table.key.iter().map(|at| &table.columns[*at]));
-    let mut rows = Vec::new();
-    for key in keys {
-        let Some(values) = readable_key(table, key)? else { continue };
-        let literals = columns
-            .iter()
-            .filter_map(|column| Some(format!("{}::{}", quote_literal(values.get(&column.place)?), column.type_name)));
-        rows.push(format!("({})", Vec::from_iter(literals).join(", ")));
-    }
-    let mut tests = Vec::new();
-    for (column, number) in columns.iter().zip(1..) {
-        let own = quote_identifier(&name(column).unwrap_or_default());
-        tests.push(format!("c.{own} {} v.column{number}", catalog::equality_of(column.base.0)?));
-    }
-    Ok((!rows.is_empty())
-        .then(|| format!("EXISTS (SELECT FROM (VALUES {}) v WHERE {})", rows.join(", "), tests.join(" AND "))))
 }

@@ -6,6 +6,7 @@ use uuid::Uuid;
 
 use super::Members;
 use super::returned::returned;
+use crate::bundle::{WireLimits, decode_bundle};
 use crate::forget::{Decision, Log, Obstacle, Progress, Request, is_order, is_shortened, late_dots, requests};
 use crate::sync::transfer::Transfers;
 use crate::{Clock, Dot, Event, StreamId};
@@ -21,6 +22,8 @@ pub struct Readers {
     pub transfers: Vec<Transfers>,
     /// Stream, key and id of each event that has arrived, and waits.
     pub waiting: Vec<(StreamId, Option<String>, Uuid)>,
+    /// True if a bundle waits that cannot be decoded, so that it may have any event.
+    pub has_unreadable: bool,
 }
 
 impl Members {
@@ -68,10 +71,18 @@ impl Readers {
         self.waiting.extend(whole.map(|event| (event.dot.stream, event.key.clone(), event.id)));
     }
 
-    /// Returns true if a waiting event has the key of a request, or an id that it names.
+    /// Takes note of a bundle that waits.
+    pub fn add_bundle(&mut self, bytes: &[u8], limits: &WireLimits) {
+        match decode_bundle(bytes, limits) {
+            Ok(bundle) => bundle.transactions.iter().for_each(|transaction| self.add_waiting(&transaction.events)),
+            Err(_) => self.has_unreadable = true,
+        }
+    }
+
+    /// Returns true if a waiting event has the key of a request, or an id that it names, or may have either.
     fn has_waiting<L: Log>(&self, log: &L, Request { first, records, .. }: &Request) -> Result<bool, L::Error> {
         let of_stream = || self.waiting.iter().filter(|(stream, ..)| *stream == first.dot.stream);
-        if of_stream().any(|(_, key, _)| key.is_some() && *key == first.key) {
+        if self.has_unreadable || of_stream().any(|(_, key, _)| key.is_some() && *key == first.key) {
             return Ok(true);
         }
         let ids = of_stream().map(|(.., id)| *id).collect::<BTreeSet<_>>();

@@ -142,7 +142,7 @@ impl Obstacle {
                 format!("a courier may bring the events to {}, which has never answered", names.join(", "))
             }
             Obstacle::Gap => "a part of the order may wait behind a gap; see the check retention".to_owned(),
-            Obstacle::Waiting => "events with the content have arrived, and are pending".to_owned(),
+            Obstacle::Waiting => "events that may have the content have arrived, and are pending".to_owned(),
             Obstacle::Parts => "a transaction of the stream has partly arrived, and may have the key".to_owned(),
         }
     }
@@ -249,7 +249,14 @@ impl Members {
                     );
                     let is_declared = standing.reason().is_some_and(|reason| reason.contains(DECLARED));
                     let lead = "Forget the rows of a declared reference by their keys. To keep them, run";
-                    Some(if is_declared { problem.command(lead, approve_command(id, tool)) } else { problem })
+                    Some(match standing {
+                        _ if is_declared => problem.command(lead, approve_command(id, tool)),
+                        ErasureState::Heard(_) => problem.advise(
+                            "If forget_preview lists none, the rows refer by a declared reference, and that site's \
+                             health says what to do.",
+                        ),
+                        _ => problem,
+                    })
                 }
                 ErasureState::HeldUp(Obstacle::Waiting) => {
                     let lead = "Bring what they wait for, or dismiss them. This says how:";

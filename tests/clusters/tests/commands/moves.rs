@@ -110,6 +110,22 @@ async fn parent_in_a_scope_that_a_shop_lacks_makes_no_orphan_there() {
     until_says(&north, CODES, "[orphans]").await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn declared_parent_in_a_scope_that_a_shop_lacks_breaks_no_rule_there() {
+    let firm = Firm::new(&format!("ALTER TABLE sale ADD refund_of text; {SCOPES}")).await;
+    firm.hub.run(r#"SELECT gundb.track_schema(options => '{"sale": {"references": {"refund_of": "sale"}}}')"#).await;
+    let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
+    until(&north, "SELECT count(checked) = 1 FROM gundb.table_rule").await;
+    cut(&north).await;
+    north.run("INSERT INTO sale VALUES ('own refund', 'north', NULL, 0, 'n')").await;
+    hub.run("INSERT INTO sale VALUES ('refund', 'north', NULL, 0, 'secret'); DELETE FROM sale WHERE id = 'n'").await;
+    heal(&north).await;
+    until_says(&north, SALES, "[own refund:north:0 refund:north:0]").await;
+    let messages = "SELECT concat(string_agg(message, ' ')) FROM gundb.problem WHERE code = 'rule_broken'";
+    until_says(&north, messages, "was broken in").await;
+    assert!(north.value(messages).await.contains("broken in 1 row"));
+}
+
 async fn forget_at_once(firm: &Firm) {
     firm.hub.run("ALTER SYSTEM SET gundb.forget_after = 0").await;
     firm.hub.run("SELECT pg_reload_conf()").await;

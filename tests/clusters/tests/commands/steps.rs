@@ -146,13 +146,25 @@ async fn everyday_migrations_stop_no_follower() {
         "CREATE TEMP TABLE scratch (a int, b int); CREATE STATISTICS both_columns ON a, b FROM scratch;
          SET gundb.share_ddl = off; CREATE TABLE own (a int); SET gundb.share_ddl = on; CREATE INDEX ON product (price)",
         "ALTER TABLE own ADD b int; CREATE INDEX ON own (b); DROP TABLE own; INSERT INTO django_migrations (name) VALUES ('second')",
+        "SET gundb.share_ddl = off; CREATE VIEW mine AS SELECT 1 AS n; CREATE FUNCTION one() RETURNS int RETURN 1;
+         CREATE FUNCTION two() RETURNS int RETURN 2; CREATE FUNCTION three() RETURNS int RETURN 3;
+         SET gundb.share_ddl = on; COMMENT ON TABLE job IS 'a'",
+        "ALTER FUNCTION one STABLE; ALTER FUNCTION one() OWNER TO app; DROP FUNCTION three;
+         CREATE OR REPLACE FUNCTION two() RETURNS int RETURN 2; CREATE VIEW twos AS SELECT two()",
+        "ALTER FUNCTION two RENAME TO pair; GRANT EXECUTE ON FUNCTION one TO PUBLIC",
         "INSERT INTO django_migrations (name) VALUES ('third'); DELETE FROM django_migrations WHERE name = 'first'",
     ];
     for (migration, step) in migrations.into_iter().zip(1..) {
         hub.run(migration).await;
         pair.until_north(&format!("{step} done")).await;
     }
-    for refused in ["CREATE TABLE copy (LIKE scratch)", "EXPLAIN ANALYZE CREATE TABLE copy AS TABLE product"] {
+    assert_eq!(north.number("SELECT pair()::bigint").await, 2);
+    for refused in [
+        "CREATE TABLE copy (LIKE scratch)",
+        "EXPLAIN ANALYZE CREATE TABLE copy AS TABLE product",
+        "CREATE VIEW ours AS TABLE mine",
+        "ALTER TABLE job ADD rank int DEFAULT one()",
+    ] {
         assert_eq!(hub.refusal(refused).await, "0A000", "{refused}");
     }
     let jobs = "SELECT string_agg(concat(tableoid::regclass, job), ' ' ORDER BY id) FROM job";

@@ -36,9 +36,12 @@ async fn order_is_not_destroyed_while_a_bundle_with_its_key_waits() {
     let (hub, bundles) = hub_and_bundles(&server).await;
     bring(&hub, &bundles[2]).await;
     hub.run("SELECT gundb.forget('s', 'ann'), gundb.retire_site('van')").await;
-    until_says(&hub, HEALTH, "events with the content have arrived, and are pending").await;
+    until_says(&hub, HEALTH, "events that may have the content have arrived, and are pending").await;
     hub.run("SELECT gundb.acknowledge()").await;
     assert!(hub.value(STATE).await.starts_with("hidden"));
+    hub.run("UPDATE gundb.inbox SET bundle = 'damaged' || bundle; SELECT gundb.acknowledge()").await;
+    assert!(hub.value(STATE).await.starts_with("hidden"));
+    hub.run("UPDATE gundb.inbox SET bundle = substr(bundle, 8)").await;
     bring(&hub, &bundles[1]).await;
     until_says(&hub, STATE, "destroyed").await;
     assert_eq!(hub.number("SELECT count(*) FROM s WHERE key = 'ann'").await, 0);

@@ -22,7 +22,7 @@ use crate::store::tables::{EventAddress, hash, keyed_bytes};
 use crate::store::transaction::StoreTransaction;
 use crate::store::{Definitions, Shown, append, consume, frames, links, meta_keys};
 use crate::view;
-use gundb_core::bundle::{WireLimits, decode_bundle};
+use gundb_core::bundle::WireLimits;
 
 /// A snapshot of the store.
 pub struct ReadLog {
@@ -316,9 +316,7 @@ pub fn requests(log: &(impl Log<Error = Error> + Parts), members: &Members) -> R
     readers.transfers.extend(records.iter().filter_map(|bytes| Transfers::decode(bytes)));
     if log.records()?.iter().any(Record::may_be_done) {
         for bytes in reader.letters()?.into_iter().map(|(_, bytes)| bytes).chain(reader.pending()?) {
-            let transactions =
-                decode_bundle(&bytes, &WireLimits::default()).into_iter().flat_map(|bundle| bundle.transactions);
-            transactions.for_each(|transaction| readers.add_waiting(&transaction.events));
+            readers.add_bundle(&bytes, &WireLimits::default());
         }
     }
     members.requests(log, &readers)
