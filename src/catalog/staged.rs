@@ -182,12 +182,7 @@ pub fn unstage(all: &[(TransactionId, Dot)]) -> Result<()> {
     if all.is_empty() {
         return Ok(());
     }
-    let args = [
-        uuids(all.iter().map(|(id, _)| id.site.0.as_bytes())),
-        int8s(all.iter().map(|(id, _)| id.run.number())),
-        hlcs(all.iter().map(|(id, _)| Some(id.xact)))?,
-        dots(all.iter().map(|(_, dot)| dot))?,
-    ];
+    let args = keys_of(all)?;
     by_index(|| {
         spi::connect(|spi| {
             spi.run(
@@ -200,6 +195,24 @@ pub fn unstage(all: &[(TransactionId, Dot)]) -> Result<()> {
             .map(drop)
         })
     })
+}
+
+/// Returns true if all of these transactions wait, as of now.
+pub fn are_staged(all: &[(TransactionId, Dot)]) -> Result<bool> {
+    let statement = "SELECT FROM unnest($1, $2, $3, $4) AS one (site, run, xact, dot),
+                            LATERAL (SELECT FROM gundb.staged s
+                                      WHERE s.site = one.site AND s.run = one.run AND s.xact = one.xact AND s.dot = one.dot LIMIT 1) s";
+    let args = keys_of(all)?;
+    by_index(|| super::private::ask(|spi| Ok(spi.run(statement, &args, Mode::Read, 0)?.len() == all.len())))
+}
+
+fn keys_of(all: &[(TransactionId, Dot)]) -> Result<[spi::Arg; 4]> {
+    Ok([
+        uuids(all.iter().map(|(id, _)| id.site.0.as_bytes())),
+        int8s(all.iter().map(|(id, _)| id.run.number())),
+        hlcs(all.iter().map(|(id, _)| Some(id.xact)))?,
+        dots(all.iter().map(|(_, dot)| dot))?,
+    ])
 }
 
 /// Waiting transactions to retry, besides those whose stream exists now.

@@ -55,6 +55,12 @@ impl DeferredFlag {
         self.0.lock().may_exist
     }
 
+    /// Returns a number that changes whenever work is added; None while a transaction adds some.
+    pub fn additions(&self) -> Option<u64> {
+        let known = *self.0.lock();
+        (known.open == 0).then_some(known.left)
+    }
+
     /// Records that a transaction is about to defer work for the first time.
     pub fn begin(&self) {
         let mut known = self.0.lock();
