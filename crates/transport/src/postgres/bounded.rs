@@ -7,7 +7,7 @@
 use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI32, Ordering::Relaxed};
+use std::sync::atomic::{AtomicI32, AtomicU64, Ordering::Relaxed};
 use std::task::{Context, Poll};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_postgres::tls::{ChannelBinding, TlsConnect, TlsStream};
@@ -23,6 +23,7 @@ pub struct Bounded<S> {
     stream: S,
     state: State,
     announced_pid: Arc<AtomicI32>,
+    received: Arc<AtomicU64>,
 }
 
 enum State {
@@ -49,6 +50,7 @@ impl<S> Bounded<S> {
             stream,
             state: if asks_for_tls { State::AskedForTls } else { State::FIRST },
             announced_pid: Arc::default(),
+            received: Arc::default(),
         }
     }
 
@@ -57,8 +59,14 @@ impl<S> Bounded<S> {
         Arc::clone(&self.announced_pid)
     }
 
+    /// Returns the place of the number of received bytes.
+    pub(super) fn received(&self) -> Arc<AtomicU64> {
+        Arc::clone(&self.received)
+    }
+
     /// Checks received bytes.
     fn see(&mut self, mut bytes: &[u8]) -> io::Result<()> {
+        self.received.fetch_add(bytes.len() as u64, Relaxed);
         while let Some((first, rest)) = bytes.split_first() {
             match &mut self.state {
                 State::Passed => return Ok(()),
@@ -176,7 +184,14 @@ impl<T: TlsConnect<Bounded<S>>, S> TlsConnect<Bounded<S>> for BoundedTls<T> {
     fn connect(self, stream: Bounded<S>) -> Self::Future {
         use futures_util::TryFutureExt;
         let announced_pid = stream.announced_pid();
-        self.0.connect(stream).map_ok(Box::new(|stream| Bounded { stream, state: State::FIRST, announced_pid }))
+        // The stream below counts the received bytes, also those of a record that is not whole yet.
+        let received = Arc::default();
+        self.0.connect(stream).map_ok(Box::new(|stream| Bounded {
+            stream,
+            state: State::FIRST,
+            announced_pid,
+            received,
+        }))
     }
 }
 

@@ -11,9 +11,11 @@ use crate::postgres::fault::SERVER;
 use crate::postgres::keepalive::Probing;
 use crate::postgres::passfile;
 use crate::postgres::tls;
-use crate::postgres::url::{Host, SslMode, Target};
+use crate::postgres::url::{Host, SslMode, Target, WantedServer};
+use crate::postgres::watchdog::{self, Watchdog};
 use crate::session::{self, Function};
 use std::io;
+use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
@@ -95,13 +97,18 @@ pub struct Connected {
     /// Prepared statements of a session; empty for other connections.
     statements: Vec<Statement>,
     probing: Option<Probing>,
+    /// The host that has answered.
+    pub host: Host,
+    pub(super) backend_pid: Option<i32>,
+    /// Number of received bytes.
+    pub(super) received: Arc<AtomicU64>,
 }
 
 /// Purpose of a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Purpose {
     /// Statements of the caller.
-    Statements,
+    Statements(WantedServer),
     /// A session.
     Session,
 }
@@ -125,12 +132,27 @@ pub struct Caller {
     pub(super) client: Client,
     statements: [Statement; 3],
     probing: Option<Probing>,
+    watchdog: Watchdog,
     pub(super) target: Arc<Target>,
 }
 
 impl session::Caller for Caller {
     async fn call(&self, function: Function, argument: Option<Vec<u8>>) -> Result<Option<Vec<u8>>, Fault> {
         let _awaited = self.probing.as_ref().map(Probing::await_answer);
+        self.watchdog.guard(self.answer(function, argument)).await
+    }
+
+    /// Sends an empty query, which costs least.
+    async fn ping(&self) -> Result<(), Fault> {
+        let ping = async {
+            self.client.simple_query("").await.map(drop).map_err(|error| Fault::of_session(error, &self.target))
+        };
+        self.watchdog.guard(ping).await
+    }
+}
+
+impl Caller {
+    async fn answer(&self, function: Function, argument: Option<Vec<u8>>) -> Result<Option<Vec<u8>>, Fault> {
         let answered = match self.statements.get(function as usize) {
             Some(statement) => self.client.query_one(statement, &[&argument]).await,
             // Parsed and run in one request: later calls would overtake one that waits for its statement.
@@ -146,29 +168,38 @@ impl session::Caller for Caller {
             .and_then(|row| row.try_get::<_, Option<&[u8]>>(0).map(|bytes| bytes.map(<[u8]>::to_vec)))
             .map_err(|error| Fault::of_session(error, &self.target))
     }
-
-    /// Sends an empty query, which costs least.
-    async fn ping(&self) -> Result<(), Fault> {
-        self.client.simple_query("").await.map(drop).map_err(|error| Fault::of_session(error, &self.target))
-    }
 }
 
 impl Connected {
-    /// Connects to the first of the target's hosts that answers. Works with any database, with or without gundb.
+    /// Connects to the first of the target's hosts that answers, and is the server that the URL wants. Works with any
+    /// database, with or without gundb.
     pub async fn dial(target: &Target) -> Result<Connected, Fault> {
-        first(target, None, Purpose::Statements).await
+        let wanted =
+            target.wanted.unwrap_or(if target.hosts.len() > 1 { WantedServer::Primary } else { WantedServer::Any });
+        match first(target, None, Purpose::Statements(wanted)).await {
+            Err(fault) if target.wanted.is_none() && wanted != WantedServer::Any => {
+                Connected::dial_as(target, None).await.map_err(|_| fault)
+            }
+            dialled => dialled,
+        }
+    }
+
+    /// Connects to the first host that answers, primary or not.
+    pub(super) async fn dial_as(target: &Target, secret: Option<&str>) -> Result<Connected, Fault> {
+        first(target, secret, Purpose::Statements(WantedServer::Any)).await
     }
 }
 
 impl Session {
     /// Connects to the first of the target's hosts that answers and accepts writes.
     pub async fn dial(target: &Arc<Target>, secret: Option<&str>) -> Result<Session, Fault> {
-        let Connected { client, news, peers, sync_now, connection, statements, probing, .. } =
-            first(target, secret, Purpose::Session).await?;
+        let connected = first(target, secret, Purpose::Session).await?;
+        let watchdog = Watchdog::new(target.with_host(&connected.host), secret, &connected);
+        let Connected { client, news, peers, sync_now, connection, statements, probing, .. } = connected;
         let statements = statements
             .try_into()
             .map_err(|_| Fault::InvalidResponse { server: SERVER, why: "a statement is missing".to_owned() })?;
-        let caller = Arc::new(Caller { client, statements, probing, target: Arc::clone(target) });
+        let caller = Arc::new(Caller { client, statements, probing, watchdog, target: Arc::clone(target) });
         Ok(Session { caller, news, peers, sync_now, connection })
     }
 }
@@ -176,7 +207,9 @@ impl Session {
 /// Returns the first connection that succeeds.
 async fn first(target: &Target, secret: Option<&str>, purpose: Purpose) -> Result<Connected, Fault> {
     let mut fault = None;
-    for host in &target.hosts {
+    let mut hosts = Vec::from_iter(&target.hosts);
+    hosts.sort_by_cached_key(|host| watchdog::has_hung(host));
+    for host in hosts {
         let waited = target.connect_timeout;
         let dialled = tokio::time::timeout(waited, dial_host(target, host, secret, purpose)).await;
         match dialled.unwrap_or_else(|_| Err(Fault::Slow { place: place(host), waited })) {
@@ -232,13 +265,31 @@ async fn dial_host(target: &Target, host: &Host, secret: Option<&str>, purpose: 
     let missed = |fault| if matches!(fault, Fault::PasswordMissing { .. }) { unusable.unwrap_or(fault) } else { fault };
     let dial = Dial { target, host, password: password.as_deref() };
     let mut connected = dial_with(&dial).await.map_err(missed)?;
-    if purpose == Purpose::Session {
-        if connected.is_pooled && shares_backends(&connected.client, &dial).await? {
+    match purpose {
+        Purpose::Session if connected.is_pooled && shares_backends(&connected.client, &dial).await? => {
             return Err(Fault::TransactionPool { place: place(host) });
         }
-        connected.statements = prepare_session(&connected.client, target).await?;
+        Purpose::Session => connected.statements = prepare_session(&connected.client, target).await?,
+        Purpose::Statements(wanted) => refuse_unwanted(&connected.client, &dial, wanted).await?,
     }
     Ok(connected)
+}
+
+async fn refuse_unwanted(client: &Client, dial: &Dial<'_>, wanted: WantedServer) -> Result<(), Fault> {
+    let (query, why) = match wanted {
+        WantedServer::Any => return Ok(()),
+        WantedServer::Primary => ("SELECT pg_catalog.pg_is_in_recovery()", "it is a standby"),
+        WantedServer::ReadWrite => {
+            ("SELECT pg_catalog.current_setting('transaction_read_only')::bool", "it is read-only")
+        }
+    };
+    match first_value(client, query, dial.target).await?.as_deref() {
+        Some("t") => Err(Fault::Unreachable {
+            place: place(dial.host),
+            why: format!("{why}, and target_session_attrs wants a primary"),
+        }),
+        _ => Ok(()),
+    }
 }
 
 /// Returns true if a pool gives a client's backend to others between transactions. Then either a second client gets
@@ -263,9 +314,13 @@ async fn shares_backends(client: &Client, dial: &Dial<'_>) -> Result<bool, Fault
 }
 
 async fn backend_pid(client: &Client, target: &Target) -> Result<Option<i32>, Fault> {
-    let answers = client.simple_query("SELECT pg_catalog.pg_backend_pid()").await;
+    Ok(first_value(client, "SELECT pg_catalog.pg_backend_pid()", target).await?.and_then(|pid| pid.parse().ok()))
+}
+
+async fn first_value(client: &Client, query: &str, target: &Target) -> Result<Option<String>, Fault> {
+    let answers = client.simple_query(query).await;
     Ok(answers.map_err(|error| Fault::of_session(error, target))?.iter().find_map(|answer| match answer {
-        SimpleQueryMessage::Row(row) => row.try_get(0).ok()??.parse().ok(),
+        SimpleQueryMessage::Row(row) => Some(row.try_get(0).ok()??.to_owned()),
         _ => None,
     }))
 }
@@ -337,7 +392,7 @@ async fn connect_to_any(addresses: &[std::net::SocketAddr], patience: Duration) 
     Some(TcpStream::connect(last).await)
 }
 
-fn place(host: &Host) -> String {
+pub(super) fn place(host: &Host) -> String {
     match host.address {
         _ if host.is_socket() => format!("{}/.s.PGSQL.{}", host.name, host.port),
         Some(address) if address.to_string() != host.name => format!("{}:{} ({address})", host.name, host.port),
@@ -362,6 +417,7 @@ where
 {
     let Dial { target, host, password } = *dial;
     let announced_pid = stream.announced_pid();
+    let received = stream.received();
     let mut config = Config::new();
     config.user(&target.user).dbname(&target.database).application_name(&target.application_name);
     config.ssl_mode(match mode {
@@ -400,6 +456,9 @@ where
         is_pooled,
         statements: Vec::new(),
         probing: None,
+        host: host.clone(),
+        backend_pid: pid,
+        received,
     })
 }
 

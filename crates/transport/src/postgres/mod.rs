@@ -8,6 +8,7 @@
 //! | [`certificate`] | names and validity of certificates that webpki does not accept |
 //! | [`link`] | one connection: dialling, settings, calls |
 //! | `keepalive` | the timeouts with which the kernel detects a vanished peer |
+//! | `watchdog` | notices a server that hangs |
 //! | [`local_database`] | this site's own database, as used by `gundb run` |
 //! | [`bounded`] | a limit on the length of incoming messages |
 //! | `fault` | the meaning of a connection's errors |
@@ -23,6 +24,7 @@ pub mod network;
 pub mod passfile;
 pub mod tls;
 pub mod url;
+mod watchdog;
 
 pub use crate::fault::Fault;
 pub use crate::session::Function;

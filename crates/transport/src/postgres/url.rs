@@ -36,6 +36,19 @@ pub struct Target {
     pub keepalive: Keepalive,
     /// Name in the peer's `pg_stat_activity`.
     pub application_name: String,
+    /// None if the URL does not say. A session always needs the primary.
+    pub wanted: Option<WantedServer>,
+}
+
+/// libpq's `target_session_attrs`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum WantedServer {
+    /// The first that answers.
+    Any,
+    /// No standby.
+    Primary,
+    /// A primary whose transactions are not read-only by default.
+    ReadWrite,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -270,9 +283,15 @@ struct Words {
     /// True if tcp_user_timeout was given. Otherwise it follows from the other keepalive settings.
     user_timeout_given: bool,
     application_name: Option<String>,
+    wanted: Option<WantedServer>,
 }
 
 impl Target {
+    /// Returns the same with only one host.
+    pub fn with_host(&self, host: &Host) -> Target {
+        Target { hosts: vec![host.clone()], ..self.clone() }
+    }
+
     pub fn parse(url: &str) -> Result<Target, UrlError> {
         if url.len() > URL_BYTES_MAX {
             return Err(UrlError::TooLong);
@@ -381,8 +400,15 @@ impl Words {
             },
             "application_name" => self.application_name = Some(value),
             // The following parameters accept only values that agree with how a session works. It writes at both ends,
-            // for example, so hosts that accept no writes are skipped anyway.
-            "target_session_attrs" => only(&["any", "read-write", "primary"], "target_session_attrs", value)?,
+            // for example, so it cannot want a standby.
+            "target_session_attrs" => {
+                self.wanted = Some(match value.as_str() {
+                    "any" => WantedServer::Any,
+                    "primary" => WantedServer::Primary,
+                    _ => WantedServer::ReadWrite,
+                });
+                only(&["any", "read-write", "primary"], "target_session_attrs", value)?;
+            }
             "channel_binding" => only(&["prefer"], "channel_binding", value)?,
             "gssencmode" => only(&["disable", "prefer"], "gssencmode", value)?,
             "client_encoding" => only(&["UTF8", "utf8", "auto"], "client_encoding", value)?,
@@ -433,6 +459,7 @@ impl Words {
             passfile: self.passfile,
             connect_timeout: self.connect_timeout.unwrap_or(CONNECT_TIMEOUT),
             keepalive,
+            wanted: self.wanted,
             application_name: self.application_name.unwrap_or_else(|| "gundb".to_owned()),
         })
     }

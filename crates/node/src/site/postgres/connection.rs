@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use futures_util::future::join;
 use futures_util::{FutureExt, StreamExt};
-use gundb_transport::fault::Fault;
 use gundb_transport::postgres::link::{Connected, SPELLING};
 use gundb_transport::postgres::{Target, UrlError};
 use tokio::runtime::Runtime;
@@ -77,9 +76,9 @@ impl Connection {
             role.clone_into(&mut target.user);
         }
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        let (target, connected) = runtime.block_on(dial_first(target)).map_err(fault::of_dialling)?;
+        let connected = runtime.block_on(Connected::dial(&target)).map_err(fault::of_dialling)?;
         Ok(Connection {
-            target,
+            target: target.with_host(&connected.host),
             runtime,
             connected,
             limits: Cell::default(),
@@ -254,19 +253,6 @@ impl Connection {
         drop(client);
         let _ = self.runtime.block_on(async { tokio::time::timeout(Duration::from_millis(100), connection).await });
     }
-}
-
-/// Connects to the first host that answers. Returns the target with only that host, or the first host's fault.
-async fn dial_first(target: Target) -> Result<(Target, Connected), Fault> {
-    let mut first_fault = None;
-    for host in &target.hosts {
-        let single = Target { hosts: vec![host.clone()], ..target.clone() };
-        match Connected::dial(&single).await {
-            Ok(connected) => return Ok((single, connected)),
-            Err(fault) => first_fault = first_fault.or(Some(fault)),
-        }
-    }
-    Err(first_fault.unwrap_or(Fault::Host { host: String::new(), why: "the URL has no host".to_owned() }))
 }
 
 impl Value<'_> {
