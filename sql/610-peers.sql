@@ -58,12 +58,15 @@ CREATE TABLE gundb.place (
     host        text,
     is_verified boolean     NOT NULL,
     held_by     text,
-    since       timestamptz NOT NULL DEFAULT now()
+    since       timestamptz NOT NULL DEFAULT now(),
+    first_timeline  integer,
+    first_directory text
 );
 COMMENT ON TABLE gundb.place IS
     'Where this database was when it last exchanged events. If it is somewhere else now, it was restored, copied or '
     'promoted, and first asks its peers whether the original is still running.';
 COMMENT ON COLUMN gundb.place.is_verified IS 'False if no peer could say whether the original is still running.';
+COMMENT ON COLUMN gundb.place.first_timeline IS 'The timeline before the promotions that have lost nothing.';
 COMMENT ON COLUMN gundb.place.held_by IS
     'Peer that has an open session with another copy of this site, or that copy itself if it is a database of this '
     'server. While this is set, nothing is exchanged.';
@@ -295,6 +298,15 @@ COMMENT ON FUNCTION gundb.take_over() IS
     'Lets a restored, copied or promoted database continue as its site, even if another copy of the site may be '
     'running. Stop that one first: events of both would reach all sites.';
 
+CREATE FUNCTION gundb.announce_promotion(lossless boolean DEFAULT NULL) RETURNS boolean
+    LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_announce_promotion';
+COMMENT ON FUNCTION gundb.announce_promotion(boolean) IS
+    'Says, at a standby that is promoted within ten minutes, that its primary will never write again. All databases of '
+    'the server then go on as their sites without asking peers. lossless: the standby has all commits, so no keys are '
+    'skipped, and rights of a bcounter stay. NULL means: if the primary has shut down cleanly within five minutes, and '
+    'has streamed its last record here. Returns that result. Error 55000 at a primary; needs the right to call '
+    'pg_promote().';
+
 CREATE FUNCTION gundb.standing(OUT state text, OUT peer text)
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_standing';
 COMMENT ON FUNCTION gundb.standing() IS
@@ -334,7 +346,7 @@ CREATE FUNCTION gundb.session_other_run(question bytea) RETURNS bytea
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_session_other_run';
 COMMENT ON FUNCTION gundb.session_other_run(bytea) IS
     'Tells a site whether another run of it has an open session here. A restored copy asks this before '
-    'gundb.session_hello. For the same roles.';
+    'gundb.session_hello. For the same roles, and for those of invited sites.';
 
 -- --------------------------------------------------------------------------------------------------------------------
 -- Functions that gundb run calls, for peers whose URLs the worker does not dial

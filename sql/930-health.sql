@@ -138,6 +138,8 @@ BEGIN
                             ELSE 'This database was restored, copied or promoted, and no peer could say whether the original is still running.' END,
                NULL::text[],
                CASE s.state WHEN 'asking' THEN ARRAY[['This takes up to half a minute once a peer can be reached. If the original has stopped, end the wait by', 'SELECT gundb.take_over();']]
+                            WHEN 'held' THEN ARRAY[['To keep both, run here', 'SELECT gundb.new_identity(''name'');'],
+                                       ['The hold ends by itself some time after that session has. To end it at once, stop the original, then run here', 'SELECT gundb.take_over();']]
                             ELSE ARRAY[['To replace the original by this copy, stop the original, then run here', 'SELECT gundb.take_over();'],
                                        ['To keep both, run here', 'SELECT gundb.new_identity(''name'');']] END
           FROM gundb.standing() s;

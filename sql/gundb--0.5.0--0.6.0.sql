@@ -41,4 +41,10 @@ CREATE INDEX staged_steps ON gundb.staged (greatest) WHERE document->'events' @>
 CREATE INDEX staged_against_steps ON gundb.staged (greatest)
     WHERE document->'events' @> '[{"type": "StepReplaced"}]' OR document->'events' @> '[{"type": "SiteRevoked"}]';
 
+ALTER TABLE gundb.place ADD first_timeline integer, ADD first_directory text;
+COMMENT ON COLUMN gundb.place.first_timeline IS 'The timeline before the promotions that have lost nothing.';
+-- include 610-peers.sql announce_promotion
+-- replace 610-peers.sql session_other_run
+-- replace 930-health.sql server_problems
+
 -- include 995-privileges.sql

@@ -4,12 +4,13 @@
 
 use crate::catalog::lock_wait;
 use crate::error::{Error, Failure, Result, internal, state};
-use crate::log::run;
+use crate::log::{returned_work, run};
 use crate::monitoring::finding_row;
 use crate::pg::attempt::if_possible;
 use crate::pg::call::ret;
 use crate::pg::guc::GucGuard;
 use crate::pg::{spi, subtransaction, wal};
+use crate::replication::standby_slots;
 use crate::{catalog, forget, migration, replication, retention, self_check, sql_function, tracking, trust, view};
 use gundb_core::health::{Check, Code, Facts, Finding, Problem, Tool};
 use gundb_site::read_copies;
@@ -68,11 +69,18 @@ fn run_check(check: Check) -> Result<Finding> {
         | Check::Restore
         | Check::Triggers
         | Check::Views
-        | Check::Durability
         | Check::Adoption
         | Check::ForeignKeys
         | Check::Standing => Ok(Finding::of(check, catalog::server_problems(check)?, "")),
-        Check::Clock | Check::Disk | Check::Copies | Check::Clocks | Check::Consumers => {
+        Check::Durability => {
+            Ok(Finding::of(check, catalog::server_problems(check)?, "")
+                .with_problems(check, standby_slots::problems()?))
+        }
+        Check::Consumers => {
+            let finding = catalog::health_facts(check, &BTreeSet::new())?.judge(Tool::Sql);
+            Ok(finding.with_problems(check, returned_work::problems()?))
+        }
+        Check::Clock | Check::Disk | Check::Copies | Check::Clocks => {
             Ok(catalog::health_facts(check, &BTreeSet::new())?.judge(Tool::Sql))
         }
         Check::Pending => pending(),

@@ -27,6 +27,7 @@ static KEEP_ALIVE: GucSetting<i32> = GucSetting::<i32>::new(60);
 static STREAM_SCHEMA: GucSetting<Option<CString>> = GucSetting::<Option<CString>>::new(Some(c"public"));
 
 static STREAM_OWNER: GucSetting<Option<CString>> = GucSetting::<Option<CString>>::new(None);
+static STANDBY_SLOTS: GucSetting<Option<CString>> = GucSetting::<Option<CString>>::new(None);
 static ADDRESS: GucSetting<Option<CString>> = GucSetting::<Option<CString>>::new(None);
 static CONTEXT: GucSetting<Option<CString>> = GucSetting::<Option<CString>>::new(None);
 
@@ -105,6 +106,14 @@ pub fn stream_schema() -> String {
 /// URL by which devices reach this site, if one is set.
 pub fn address() -> Option<String> {
     ADDRESS.get().map(|address| address.to_string_lossy().into_owned()).filter(|address| !address.is_empty())
+}
+
+/// Returns the replication slots of which one must have this site's events before they are sent. The list is empty for
+/// `none`, and None if the setting is.
+pub fn standby_slots() -> Option<Vec<CString>> {
+    let text = STANDBY_SLOTS.get()?.to_string_lossy().to_lowercase();
+    let names = text.split(',').map(str::trim).filter(|name| !["", "none"].contains(name));
+    (!text.trim().is_empty()).then(|| names.filter_map(|name| CString::new(name).ok()).collect())
 }
 
 /// Calls `f` with the JSON object that is added to the events of tracked tables, if one is set.
@@ -325,6 +334,14 @@ pub fn register() {
         24 * 3600,
         GucContext::Sighup,
         GucFlags::UNIT_S,
+    );
+    GucRegistry::define_string_guc(
+        c"gundb.standby_slots",
+        c"Lists the replication slots of the standbys that may be promoted.",
+        c"This site's own events leave it only when one of these standbys has them. none says that no standby will be promoted.",
+        &STANDBY_SLOTS,
+        GucContext::Sighup,
+        GucFlags::default(),
     );
     GucRegistry::define_bool_guc(
         c"gundb.away",

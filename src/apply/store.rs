@@ -5,7 +5,7 @@ use crate::apply::rows::{self, Fires};
 use crate::apply::{constraints, replica_mode};
 use crate::error::{Error, ErrorClass, Result};
 use crate::forget::arrival;
-use crate::log::run;
+use crate::log::{returned_work, run};
 use crate::pg::attempt::AttemptError;
 use crate::pg::{spi, subtransaction};
 use crate::state::change_log::{self, Change};
@@ -14,6 +14,7 @@ use crate::state::shared::Database;
 use crate::state::{last_writers, transaction};
 use crate::tracking::concerned::Concerned;
 use crate::{catalog, tracking, view};
+use gundb_core::apply::Receiver;
 use gundb_core::sync::filter::system_stream;
 use gundb_core::{Clock, Dot, Event, Hlc, Lane, SiteId, StreamId};
 use pgrx::PgMemoryContexts;
@@ -61,7 +62,12 @@ pub fn refusal<T>(outcome: Result<T>) -> Result<core::result::Result<T, AttemptE
 /// Stores events, grouped by stream. Call [`constraints::check`] after the whole delivery is stored.
 pub fn store<'a>(local: &LocalState, events: impl Iterator<Item = &'a Event>) -> Result<()> {
     let mut by_stream: BTreeMap<StreamId, Vec<&Event>> = BTreeMap::new();
+    let own = local.own().0;
+    let mut returned = None::<Hlc>;
     for event in events {
+        if event.dot.site == own && event.dot.stream != system_stream() {
+            returned = Some(returned.map_or(event.hlc, |earliest| earliest.min(event.hlc)));
+        }
         by_stream.entry(event.dot.stream).or_default().push(event);
     }
     for (stream, events) in by_stream {
@@ -72,7 +78,7 @@ pub fn store<'a>(local: &LocalState, events: impl Iterator<Item = &'a Event>) ->
             }
         }
     }
-    Ok(())
+    returned.map_or(Ok(()), returned_work::note)
 }
 
 /// Stores events of one stream.

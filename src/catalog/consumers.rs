@@ -161,6 +161,7 @@ pub fn drop_consumer(name: &str) -> Result<()> {
         })
     })?;
     super::parked::delete_parked_and_watch(name)?;
+    super::set_returned_work(name, None)?;
     if super::keeps_keys()? {
         super::set_trust_note(&furthest_note(name), None)?;
     }

@@ -9,6 +9,10 @@ use pgrx::pg_sys::{self, Datum};
 /// A row of `gundb.place`.
 pub struct Recorded {
     pub place: Location,
+    /// The place from which lossless promotions have led there; else the same.
+    pub first: Location,
+    /// Time of the record, in milliseconds since 1970.
+    pub since_ms: u64,
     /// True if a peer has confirmed that no other copy of this site was running, or if no confirmation was needed.
     pub is_verified: bool,
     /// Peer with an open session with another copy of this site, if the exchange of events is on hold for that reason.
@@ -17,10 +21,12 @@ pub struct Recorded {
 
 /// Returns the recorded place, as of now. There is none after restoring a dump, for example.
 pub fn recorded_place() -> Result<Option<Recorded>> {
-    super::private::ask(|spi| {
-        let statement = "SELECT system, timeline, database, directory, host, held_by, is_verified FROM gundb.place";
-        spi.run(statement, &[], Mode::Read, 1)?.first().map(recorded).transpose()
-    })
+    let first = if super::keeps_losses()? { "first_timeline, first_directory" } else { "NULL::bigint, NULL::text" };
+    let statement = format!(
+        "SELECT system, timeline, database, directory, host, held_by, is_verified,
+                pg_catalog.floor(extract(epoch FROM since) * 1000)::bigint, {first} FROM gundb.place"
+    );
+    super::private::ask(|spi| spi.run(&statement, &[], Mode::Read, 1)?.first().map(recorded).transpose())
 }
 
 fn recorded(row: Row) -> Result<Recorded> {
@@ -32,13 +38,20 @@ fn recorded(row: Row) -> Result<Recorded> {
         directory: row.text(4),
         host: row.text(5),
     };
-    Ok(Recorded { place, is_verified: row.bool(7).ok_or_else(damaged)?, held_by: row.text(6) })
+    let first = Location {
+        timeline: row.int8(9).map_or(place.timeline, |timeline| timeline as u32),
+        directory: row.text(10).or(place.directory.clone()),
+        ..place.clone()
+    };
+    let since_ms = row.int8(8).ok_or_else(damaged)?.unsigned_abs();
+    Ok(Recorded { place, first, since_ms, is_verified: row.bool(7).ok_or_else(damaged)?, held_by: row.text(6) })
 }
 
 /// A decision about the place where the database runs.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum PlaceDecision<'a> {
-    /// An administrator has said that this database is the site. Only this replaces another decision about the place.
+    /// An administrator has said that this database is the site, or its hold has ended. Only this replaces
+    /// another decision about the place.
     TakenOver,
     /// No peer knows of another copy. `is_verified` is false if none could tell.
     Free { is_verified: bool },
@@ -46,8 +59,8 @@ pub enum PlaceDecision<'a> {
     HeldBy(&'a str),
 }
 
-/// Records the place of this database.
-pub fn record_place(place: &Location, decision: PlaceDecision<'_>) -> Result<()> {
+/// Records the place of this database, and the one that it had before lossless promotions.
+pub fn record_place(place: &Location, first: &Location, decision: PlaceDecision<'_>) -> Result<()> {
     let is_verified = decision != PlaceDecision::Free { is_verified: false };
     let held_by = if let PlaceDecision::HeldBy(name) = decision { Some(name) } else { None };
     super::private::change(
@@ -68,8 +81,12 @@ pub fn record_place(place: &Location, decision: PlaceDecision<'_>) -> Result<()>
             arg::text_or_null(held_by),
             arg::bool(decision == PlaceDecision::TakenOver),
         ],
-    )
-    .map(drop)
+    )?;
+    if super::keeps_losses()? {
+        let args = [arg::int8(first.timeline.into()), arg::text_or_null(first.directory.as_deref())];
+        super::private::change("UPDATE gundb.place SET (first_timeline, first_directory) = ($1, $2)", &args)?;
+    }
+    Ok(())
 }
 
 /// Returns the stamp up to which copies of a site are known to have gone: the last time that a copy got an identity of
@@ -109,23 +126,23 @@ pub fn has_place() -> Result<bool> {
     })
 }
 
-/// Returns whether another run of a site has an open session here, whichever side connected.
+/// Returns the processes in which other runs of a site have open sessions here, whichever side connected.
 ///
 /// A session is open while its process lives. Two cases are excluded: a reused process id, and a connection pool that
 /// keeps the process after the site has gone and resets it with DISCARD ALL.
-pub fn has_other_session(site: SiteId, run: u64) -> Result<bool> {
+pub fn other_sessions(site: SiteId, run: u64) -> Result<Vec<i32>> {
     as_owner(|| {
         spi::connect(|spi| {
             let rows = spi.run(
-                "SELECT EXISTS (SELECT FROM gundb.peer_state s
-                                  JOIN pg_catalog.pg_stat_activity a ON a.pid = s.pid AND a.backend_start <= s.last_contact
-                                 WHERE s.site = $1 AND s.run <> $2 AND s.state = 'connected'
-                                   AND a.pid <> pg_catalog.pg_backend_pid() AND a.query <> 'DISCARD ALL')",
+                "SELECT a.pid::bigint FROM gundb.peer_state s
+                   JOIN pg_catalog.pg_stat_activity a ON a.pid = s.pid AND a.backend_start <= s.last_contact
+                  WHERE s.site = $1 AND s.run <> $2 AND s.state = 'connected'
+                    AND a.pid <> pg_catalog.pg_backend_pid() AND a.query <> 'DISCARD ALL'",
                 &[arg::uuid(site.0.as_bytes()), arg::of(pg_sys::INT8OID, Some(Datum::from(run as i64)))],
                 Mode::Latest,
-                1,
+                0,
             )?;
-            Ok(rows.first().and_then(|row| row.bool(1)) == Some(true))
+            Ok(rows.iter().filter_map(|row| i32::try_from(row.int8(1)?).ok()).collect())
         })
     })
 }

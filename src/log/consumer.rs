@@ -82,6 +82,7 @@ sql_function! {
             catalog::note_furthest_position(name, &consumer.position)?;
         }
         catalog::move_consumer(name, &position)?;
+        catalog::set_returned_work(name, None)?;
         warn_of_dropped(name, consumer.stream.as_deref(), &position)?;
         if consumer.skips_reverted {
             catalog::delete_all_skipped(name)?;

@@ -8,6 +8,7 @@
 //! | `append`, `plain_insert`, `version`, `direct`, `revert`, `restore` | writing |
 //! | `query`, `transactions`, `lane_rows` | reading: the request, the order, rows without a statement |
 //! | `read`, `consumer` | reading: pages, durable positions |
+//! | `returned_work` | consumers that may do work twice after a restore |
 //! | `copies`, `skip`, `upcast` | events that readers do not get, or get in another form |
 //! | `park`, `parking`, `derived_id` | events that a consumer puts off; ids of reactions |
 //! | `hidden_orders` | orders to forget that consumers get in spite of row security |
@@ -35,6 +36,7 @@ mod plain_insert;
 pub mod query;
 pub mod read;
 pub mod restore;
+pub mod returned_work;
 pub mod revert;
 pub mod run;
 mod site_clock;

@@ -21,6 +21,7 @@
 //! | `memcheck` | tells valgrind of writes by other processes |
 //! | `activity` | the state of this process and of the server |
 //! | `time_zone` | the session's zone, and the server's time zone database |
+//! | `standby` | what a standby has received; replication slots |
 //! | `spinlock` | a lock for values in shared memory |
 //! | `guc`, `random`, `wal` | temporary settings; random numbers; durability of the write-ahead log |
 
@@ -58,6 +59,7 @@ pub mod shared_array;
 pub mod snapshot;
 pub mod spi;
 pub mod spinlock;
+pub mod standby;
 pub mod strong_locks;
 pub mod subtransaction;
 pub mod time_zone;

@@ -78,8 +78,13 @@ pub fn is_durable(position: Lsn) -> bool {
 ///
 /// PostgreSQL's own wait has no limit, and takes a cancel for success.
 pub fn wait_until_durable(position: Lsn, limit: Duration) -> Result<bool> {
+    wait_until(|| is_durable(position), limit)
+}
+
+/// Waits until standbys have made a condition true. Returns false if the time is over first.
+pub fn wait_until(condition: impl Fn() -> bool, limit: Duration) -> Result<bool> {
     let begun = Instant::now();
-    while !is_durable(position) {
+    while !condition() {
         if begun.elapsed() >= limit {
             return Ok(false);
         }

@@ -1,8 +1,8 @@
 //! Decides whether this database may exchange events, or is a copy of a site that still runs elsewhere.
 //!
 //! Must hold: after a restart in place no peer is asked. A database in a new place neither sends nor accepts events
-//! before the worker has asked its peers ([`gundb_core::copy_detection`]). Only an administrator can end a hold. The
-//! new place is recorded only when the sequences have skipped ahead, and the identity does not change while they do.
+//! before the worker has asked its peers ([`gundb_core::copy_detection`]). A hold ends when the original is
+//! gone, or by an administrator. The new place is recorded only when the sequences have skipped ahead, and the identity does not change while they do.
 //!
 //! Unsafe: reads the database's oid.
 
@@ -14,11 +14,12 @@ use crate::pg::call::ret;
 use crate::pg::{advisory, datum};
 use crate::replication::session;
 use crate::sql_function;
-use crate::state::place::{Standing, has_past, here, standing};
+use crate::state::listeners::{self, Audience};
+use crate::state::place::{Standing, before_promotions, has_past, here, standing, unrecorded_promotion};
 use crate::state::{shared, transaction};
-use crate::tracking::used_keys::skip_keys;
+use crate::tracking::used_keys::{end_skipping, skip_keys};
 use gundb_core::copy_detection::{Location, decode_question, encode_answer, encode_question};
-use pgrx::pg_sys::{self, Oid};
+use pgrx::pg_sys;
 
 /// Returns false if the database continued without any peer confirming that no other copy was running.
 fn is_verified() -> Result<bool> {
@@ -27,7 +28,7 @@ fn is_verified() -> Result<bool> {
 
 /// Records the current place as the site's own on an administrator's word, which permits the exchange of events.
 pub fn take_over() -> Result<()> {
-    if settle(PlaceDecision::TakenOver, &mut Vec::new(), LockTimeout::Session)? {
+    if settle(PlaceDecision::TakenOver, LockTimeout::Session)? {
         return Ok(());
     }
     Err(Error::new(state::LOCK_NOT_AVAILABLE, "another transaction has locked a tracked table or its sequence")
@@ -36,27 +37,31 @@ pub fn take_over() -> Result<()> {
         .into())
 }
 
-/// Like [`take_over`], when no peer knows of another copy. Returns false if a table is locked. `skipped` are the
-/// relations whose keys earlier attempts have skipped.
-pub fn try_settle(is_verified: bool, skipped: &mut Vec<Oid>) -> Result<bool> {
-    settle(PlaceDecision::Free { is_verified }, skipped, LockTimeout::Short)
+/// Like [`take_over`], when no peer knows of another copy. Returns false if a table is locked.
+pub fn try_settle(decision: PlaceDecision<'_>) -> Result<bool> {
+    settle(decision, LockTimeout::Short)
 }
 
-fn settle(decision: PlaceDecision<'_>, skipped: &mut Vec<Oid>, patience: LockTimeout) -> Result<bool> {
+fn record(decision: PlaceDecision<'_>) -> Result<()> {
+    catalog::record_place(&here(), &before_promotions()?, decision)
+}
+
+fn settle(decision: PlaceDecision<'_>, patience: LockTimeout) -> Result<bool> {
     advisory::lock_place()?;
-    let has_fresh_keys = standing()? == Standing::Settled || skip_keys(skipped, patience)?;
+    let has_fresh_keys = standing()? == Standing::Settled || skip_keys(patience)?;
     if has_fresh_keys && catalog::has_place()? {
-        catalog::record_place(&here(), decision)?;
+        record(decision)?;
+        end_skipping()?;
     }
     Ok(has_fresh_keys)
 }
 
-/// Records the place of a new site, so that a restart does not make it look restored.
+/// Records the place of a new site, or after a lossless promotion, so that a restart does not make it look restored.
 pub fn settle_new() -> Result<()> {
     let is_new =
         shared::database()?.running().run != 0 && catalog::has_place()? && catalog::recorded_place()?.is_none();
-    if is_new && !has_past()? {
-        catalog::record_place(&here(), PlaceDecision::Free { is_verified: true })?;
+    if is_new && !has_past()? || unrecorded_promotion()?.is_some_and(|promotion| promotion.is_lossless) {
+        record(PlaceDecision::Free { is_verified: true })?;
     }
     Ok(())
 }
@@ -71,10 +76,10 @@ pub fn original_on_this_server() -> Result<Option<String>> {
     if is_copy { catalog::database_name(original) } else { Ok(None) }
 }
 
-/// Stops the exchange of events until an administrator decides, because another copy of this site is running. `peer` is
+/// Stops the exchange of events because another copy of this site is running. `peer` is
 /// the peer that knows of it, or the copy on this server.
 pub fn hold(peer: &str) -> Result<()> {
-    catalog::record_place(&here(), PlaceDecision::HeldBy(peer))?;
+    record(PlaceDecision::HeldBy(peer))?;
     for peer in catalog::peers()?.into_iter().filter(|peer| !peer.is_paused) {
         let error =
             Some("no events are exchanged, because another copy of this site is running (see gundb.health)".to_owned());
@@ -142,18 +147,20 @@ sql_function! {
 sql_function! {
     /// `session_other_run(question)`
     fn gundb_session_other_run(call) {
-        if !session::has_grant()? {
-            return Ok(call.null());
-        }
+        // An invited site has no grant, and proves itself only in its hello. It gets an answer all the same, which
+        // tells less than pg_stat_activity does, and only to one who knows the site's id.
+        session::has_grant()?;
         let Some((site, run)) = decode_question(call.required(call.bytes(0), "question")?) else {
             return Err(Error::new(state::INVALID_BINARY, "invalid question about a site's sessions").into());
         };
-        let is_open = catalog::has_other_session(site, run)?;
-        if is_open {
+        let sessions = catalog::other_sessions(site, run)?;
+        for pid in &sessions {
             // An idle connection to a dead machine ends in time only if something is sent on it.
-            shared::database()?.ask_sync();
+            if !listeners::wake(&Audience::Backend(*pid)) {
+                shared::database()?.ask_sync();
+            }
         }
-        Ok(datum::varlena(&encode_answer(is_open)))
+        Ok(datum::varlena(&encode_answer(!sessions.is_empty())))
     }
 }
 

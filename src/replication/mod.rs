@@ -21,7 +21,8 @@
 //! | `signatures` | proofs of events |
 //! | `stream_tables` | creates tables for the streams of peers |
 //! | `session` | functions that a connecting site calls |
-//! | `listening` | channels on which a connected peer hears of news |
+//! | `listening` | the news that a connected peer hears of |
+//! | `promotion`, `standby_slots` | the word of a failover manager; own events that wait for a standby |
 //! | `settings` | settings of replication connections and of the worker |
 //! | `gateway` | functions that `gundb run` calls for the peers that it serves |
 //! | `courier` | bundles transported by other means |
@@ -51,12 +52,14 @@ pub mod lanes;
 pub mod link_configuration;
 pub mod listening;
 pub mod peer;
+mod promotion;
 pub mod reports;
 mod restamp;
 pub mod rights;
 pub mod session;
 pub mod settings;
 pub mod signatures;
+pub mod standby_slots;
 pub mod status;
 pub mod store;
 mod stream_tables;

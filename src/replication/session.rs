@@ -19,7 +19,7 @@ use crate::replication::listening::Listening;
 use crate::replication::peer::Options;
 use crate::replication::store::Database;
 use crate::replication::{compare, copy_detection, incoming, link_configuration, settings};
-use crate::state::{shared, transaction};
+use crate::state::{listeners, shared, transaction};
 use crate::{monitoring, sql_function};
 use gundb_core::apply::Problem;
 use gundb_core::bundle::{WireError, decode_question, encode_answer, encode_hello};
@@ -102,6 +102,7 @@ pub fn client_left() -> Result<()> {
         return Ok(());
     }
     discard();
+    listeners::unlisten();
     settings::unpin();
     with_latest_snapshot(|| catalog::find_extension()?.map_or(Ok(()), |_| catalog::end_own_sessions()))
 }
@@ -191,7 +192,7 @@ impl PeerSession {
         let said_at = asked_at();
         let greeting = Greeting { said_at, role, generation, removals, peer: name, configuration, mine, keys: None };
         let mut session = PeerSession::begin(greeting, PeerKind::Inbound(role_name, invited), bound, &theirs)?;
-        let (answer, guard) = arrival.answer(session.server.answer_hello(&Database::default(), answer)?)?;
+        let (answer, guard) = arrival.answer(session.server.answer_hello(&Database::of_session(), answer)?)?;
         session.secure(guard).map(|()| (session, answer))
     }
 
@@ -357,7 +358,7 @@ impl PeerSession {
         let (was_withheld, lacked_clock) = (self.server.withheld().is_some(), self.server.awaits_holds());
         let was_in_flight = self.server.has_in_flight();
         self.listening.iter_mut().try_for_each(Listening::follow_streams)?;
-        let pulled = self.server.pull(&Database::default(), receipt, run::now_ms());
+        let pulled = self.server.pull(&Database::of_session(), receipt, run::now_ms());
         let bundle = pulled.map_err(|why| failure("receipt", why))?;
         if bundle.is_none() {
             self.emptied_at = asked_at();

@@ -10,7 +10,7 @@ use crate::pg::attempt;
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, as_owner};
 use crate::replication::keyring;
-use crate::replication::{durability, incoming, lanes};
+use crate::replication::{durability, incoming, lanes, standby_slots};
 use crate::state::shared;
 use gundb_core::apply::Verdict;
 use gundb_core::page::LaneKey;
@@ -19,7 +19,7 @@ use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::Accept;
 use gundb_core::sync::transfer::{Change, Transfers};
 use gundb_core::{Clock, Dot, Epoch, EpochRecord, Event, Hlc, Run, Seq, SiteId, StreamId};
-use gundb_replication::replication_set::{Page, Query};
+use gundb_replication::replication_set::{Page, Query, ReplicationSet};
 use gundb_replication::reports::Reporter;
 use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::signatures::{SignedLog, Signer};
@@ -32,10 +32,15 @@ use pgrx::{PgMemoryContexts, pg_sys};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
+use std::time::Duration;
 use uuid::Uuid;
 
 /// Maximum events per read of a lane.
 const EVENTS_AT_ONCE: usize = 1_000;
+
+/// Time for which a pull waits for a missing standby, since its peer calls again at once; and that for a courier.
+const PULL_PATIENCE: Duration = Duration::from_secs(1);
+const COURIER_PATIENCE: Duration = Duration::from_secs(5);
 
 /// Returns this site's id and its current run.
 pub fn own_run() -> Result<(SiteId, Run)> {
@@ -67,6 +72,69 @@ impl From<StoreError> for Failure {
 #[derive(Default)]
 pub struct Database {
     has_read_names: Cell<bool>,
+    reader: Reader,
+}
+
+/// The one for whom pages are read. They differ in what they do about a [standby](standby_slots) that is missing.
+#[derive(Default, Clone, Copy, PartialEq, Eq)]
+enum Reader {
+    /// It fails, since a bundle cannot say that more is to come.
+    #[default]
+    Courier,
+    /// The backend of a peer that dials in.
+    Session,
+    /// It must not wait, since it serves all peers that this site dials.
+    Worker,
+}
+
+impl Database {
+    pub fn of_session() -> Database {
+        Database { reader: Reader::Session, ..Database::default() }
+    }
+
+    pub fn of_worker() -> Database {
+        Database { reader: Reader::Worker, ..Database::default() }
+    }
+
+    /// Reads a page without the own events that no standby has yet, and without what depends on them.
+    fn read_released(&self, mut snapshot: ReadSnapshot, query: &Query) -> Result<Page> {
+        let Query::Next { after, scope, bytes_max } = query else { return read(&snapshot, query) };
+        let own = snapshot.clock()?.of_site(scope.own);
+        let is_sent = |Dot { site, stream, lane, .. }: &Dot| {
+            let lane = LaneKey { site: *site, stream: *stream, lane: *lane };
+            snapshot.tables.by_id(*stream).is_some_and(|table| scope.ships(&table.name, &lane))
+        };
+        let wanted = Clock::from_iter(own.difference(after).iter().filter(is_sent));
+        let mut released = standby_slots::released(&own, &wanted)?;
+        if self.reader == Reader::Courier && !wanted.difference(&released).is_empty() {
+            standby_slots::wait(COURIER_PATIENCE)?;
+            released = standby_slots::released(&own, &wanted)?;
+        }
+        let waiting = wanted.difference(&released);
+        if waiting.is_empty() {
+            return read(&snapshot, query);
+        }
+        if self.reader == Reader::Courier {
+            return Err(standby_slots::refusal());
+        }
+        let released = released.join(after).meet(&own);
+        let mut blocked = scope.blocked.clone();
+        for Dot { site, stream, lane, .. } in waiting.iter() {
+            let first = released.get(site, stream, lane) + 1;
+            blocked.entry(LaneKey { site, stream, lane }).and_modify(|from| *from = first.min(*from)).or_insert(first);
+        }
+        snapshot.own = Some((scope.own, released.clone()));
+        let scope = ReplicationSet { blocked, ..scope.clone() };
+        let mut page = read(&snapshot, &Query::Next { after: after.clone(), scope, bytes_max: *bytes_max })?;
+        if let Page::Transactions { transactions, held_back, unreleased, .. } = &mut page {
+            *held_back = true;
+            *unreleased = waiting.iter().map(|head| head.seq - released.get(head.site, head.stream, head.lane)).sum();
+            if transactions.is_empty() && self.reader == Reader::Session {
+                standby_slots::wait(PULL_PATIENCE)?;
+            }
+        }
+        Ok(page)
+    }
 }
 
 thread_local! {
@@ -108,7 +176,10 @@ impl Store for Database {
     }
 
     fn read(&self, query: &Query) -> Result<Page> {
-        let read = || read(&ReadSnapshot { tables: catalog::current_streams()? }, query);
+        let read = || {
+            let snapshot = ReadSnapshot { tables: catalog::current_streams()?, own: None };
+            if standby_slots::are_named() { self.read_released(snapshot, query) } else { read(&snapshot, query) }
+        };
         // SAFETY: a page has nothing that PostgreSQL allocated.
         let page = unsafe { PgMemoryContexts::new("gundb page").switch_to(|_| as_owner(read))? };
         if !matches!(&page, Page::Transactions { transactions, .. } if transactions.is_empty()) {
@@ -220,6 +291,8 @@ impl Store for Database {
 /// The streams in the active snapshot.
 struct ReadSnapshot {
     tables: Rc<CurrentStreams>,
+    /// This site, and those of its events that may leave, unless all may.
+    own: Option<(SiteId, Clock)>,
 }
 
 #[deny(clippy::missing_trait_methods)]
@@ -232,7 +305,9 @@ impl Snapshot for ReadSnapshot {
     }
 
     fn clock(&self) -> Result<Clock> {
-        heads::clock_of(&self.tables)
+        let held = heads::clock_of(&self.tables)?;
+        let Some((site, released)) = &self.own else { return Ok(held) };
+        Ok(Clock::from_iter(held.iter().filter(|head| head.site != *site)).join(released))
     }
 
     fn stream_name(&self, stream: StreamId) -> Result<Option<String>> {

@@ -144,7 +144,7 @@ impl Backend for Site {
 
     /// A container gets another host name at each start.
     fn place(&self) -> Result<String> {
-        let Location { system, timeline, database, directory, host: _ } = place::here();
+        let Location { system, timeline, database, directory, host: _ } = place::before_promotions()?;
         Ok(format!("{system}/{timeline}/{database}/{}", directory.unwrap_or_default()))
     }
 

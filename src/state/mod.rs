@@ -3,7 +3,7 @@
 //! | file | lifetime |
 //! |---|---|
 //! | `shared`, `mailbox`, `writers`, `preload` | from start to stop of the server, in shared memory |
-//! | `lane_heads`, `last_writers`, `change_log`, `promises`, `callers`, `unwritten` | the same |
+//! | `lane_heads`, `last_writers`, `change_log`, `promises`, `callers`, `unwritten`, `listeners`, `promotion` | the same |
 //! | `transaction`, `changes`, `partitions`, `event_cache`, `step` | a transaction |
 //! | `appending`, `drop_permission` | a statement |
 //! | `stream` | until a stream's table changes |
@@ -23,11 +23,13 @@ pub mod event_cache;
 pub mod head_cache;
 pub mod lane_heads;
 pub mod last_writers;
+pub mod listeners;
 pub mod mailbox;
 pub mod partitions;
 pub mod place;
 pub mod preload;
 pub mod promises;
+pub mod promotion;
 pub mod shared;
 pub mod step;
 pub mod stream;

@@ -2,10 +2,10 @@
 //!
 //! Unsafe: reads PostgreSQL's system identifier, timeline and data directory.
 
-use crate::catalog;
+use crate::catalog::{self, Recorded};
 use crate::error::Result;
-use crate::state::shared;
-use gundb_core::copy_detection::{Change, Location};
+use crate::state::{promotion, shared};
+use gundb_core::copy_detection::{Change, Location, Promotion};
 use pgrx::pg_sys;
 use std::ffi::{CStr, OsStr};
 use std::os::unix::ffi::OsStrExt;
@@ -53,12 +53,41 @@ pub fn standing() -> Result<Standing> {
     if recorded.is_none() && !has_past()? {
         return Ok(Standing::Settled);
     }
+    if recorded.as_ref().and_then(promotion_from).is_some_and(|promotion| promotion.is_lossless) {
+        return Ok(Standing::Settled);
+    }
     let change = Location::change_to(recorded.as_ref().map(|recorded| &recorded.place), &here());
     Ok(match (change, recorded.and_then(|recorded| recorded.held_by)) {
         (Change::None, None) => Standing::Settled,
         (Change::None, Some(peer)) => Standing::Held(peer),
         (change, _) => Standing::Unsettled(change),
     })
+}
+
+/// Returns the promotion of this primary, if it was announced and its place is not recorded yet.
+pub fn unrecorded_promotion() -> Result<Option<Promotion>> {
+    Ok(if catalog::has_place()? { catalog::recorded_place()?.as_ref().and_then(promotion_from) } else { None })
+}
+
+fn promotion_from(recorded: &Recorded) -> Option<Promotion> {
+    promotion::announced().filter(|promotion| recorded.held_by.is_none() && promotion.leads(&recorded.place, &here()))
+}
+
+/// Returns the place of this primary as if lossless promotions had not moved it: with the timeline and the directory
+/// that it had before them.
+pub fn before_promotions() -> Result<Location> {
+    let now = here();
+    let Some(recorded) = (if catalog::keeps_losses()? { catalog::recorded_place()? } else { None }) else {
+        return Ok(now);
+    };
+    let Recorded { place, first, .. } = &recorded;
+    let is_continued = promotion_from(&recorded).is_some_and(|promotion| promotion.is_lossless);
+    if !is_continued && (place.system, place.timeline, place.database) != (now.system, now.timeline, now.database) {
+        return Ok(now);
+    }
+    let directory =
+        if is_continued || place.directory == now.directory { first.directory.clone() } else { now.directory.clone() };
+    Ok(Location { timeline: first.timeline, directory, ..now })
 }
 
 /// Returns whether this database had a run before the current one. If it had, but no place is recorded, it was loaded

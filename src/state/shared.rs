@@ -14,7 +14,7 @@ use crate::state::deferred::{DeferredFlag, DeferredWork};
 use crate::state::mailbox::{Mailbox, ShortText};
 use crate::state::promises::Promises;
 use crate::state::writers::{self, Target};
-use crate::state::{change_log, lane_heads, last_writers, preload, unwritten};
+use crate::state::{change_log, lane_heads, last_writers, listeners, preload, promotion, unwritten};
 use crate::view::cost::Costs;
 use gundb_core::epochs::EpochNumbers;
 use gundb_core::{Hlc, SiteId};
@@ -76,6 +76,8 @@ pub struct Database {
     refusals: SpinLock<Mailbox<Refusal, REFUSALS_MAX>>,
     pub callers: SpinLock<Callers>,
     pub promises: SpinLock<Promises>,
+    /// The oldest position in the log for which own events have waited in vain, and since when, in milliseconds.
+    pub standby_awaited: SpinLock<Option<(u64, u64)>>,
     /// Flag for deferred view updates.
     late: DeferredFlag,
     /// Flag for late rows of tracked tables.
@@ -255,7 +257,12 @@ unsafe extern "C-unwind" fn request() {
         if let Some(previous) = PREVIOUS_REQUEST {
             previous();
         }
-        let arrays = writers::bytes() + lane_heads::bytes() + last_writers::bytes() + unwritten::bytes();
+        let arrays = writers::bytes()
+            + lane_heads::bytes()
+            + last_writers::bytes()
+            + unwritten::bytes()
+            + listeners::bytes()
+            + promotion::bytes();
         pg_sys::RequestAddinShmemSpace(bytes(settings::max_databases()) + arrays);
         pg_sys::RequestNamedLWLockTranche(NAME.as_ptr(), 1);
         change_log::request();
@@ -308,6 +315,7 @@ unsafe extern "C-unwind" fn startup() {
                     refusals: SpinLock::new(Mailbox::EMPTY),
                     callers: SpinLock::new(Callers::default()),
                     promises: SpinLock::new(Promises::default()),
+                    standby_awaited: SpinLock::new(None),
                     late: DeferredFlag::unknown(),
                     late_rows: DeferredFlag::unknown(),
                     staged: DeferredFlag::unknown(),
@@ -322,6 +330,8 @@ unsafe extern "C-unwind" fn startup() {
         lane_heads::attach();
         last_writers::attach();
         unwritten::attach();
+        listeners::attach();
+        promotion::attach();
         change_log::attach();
         let lock = &raw mut (*pg_sys::GetNamedLWLockTranche(NAME.as_ptr())).lock;
         *MEMORY.0.get() = Some(Memory { databases, count, lock, launcher, costs });

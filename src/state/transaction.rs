@@ -366,6 +366,7 @@ unsafe extern "C-unwind" fn at_transaction_event(event: pg_sys::XactEvent::Type,
                 database.peers_changed();
             }
             no_longer_open(&ended);
+            super::listeners::notify_client(ended.in_session);
             // Last: after a DROP EXTENSION the worker gives the slot up, and the steps above would claim it again.
             if let Some(database) = ended.extension_changed {
                 shared::want(database);

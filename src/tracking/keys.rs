@@ -190,12 +190,17 @@ pub fn are_shared(tracked: &Tracked) -> Result<bool> {
     Ok(are_shared)
 }
 
-/// Skips one to two hundredths of a block in each shared sequence, or less in an interleaved one.
-pub fn skip_ahead(tracked: &Tracked) -> Result<()> {
+/// Skips one to two hundredths of a block in each shared sequence, or less in an interleaved one. Leaves out the
+/// sequences that are `done`, and adds to them.
+pub fn skip_ahead(tracked: &Tracked, done: &mut Vec<Oid>) -> Result<()> {
     for_each(tracked, |Keys { sequence, ledger, .. }| {
         let (position, in_block) = (sequence.position()?, ledger.block_keys() / 100);
         let least = sequence.stride.map_or(in_block, |stride| stride.skip(position, in_block));
-        if ledger.is_shared(run::site()?) { skip(sequence, least) } else { Ok(()) }
+        if ledger.is_shared(run::site()?) && !done.contains(&sequence.oid) {
+            skip(sequence, least)?;
+            done.push(sequence.oid);
+        }
+        Ok(())
     })
     .map(drop)
 }

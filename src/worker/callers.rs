@@ -5,9 +5,9 @@ use crate::error::Result;
 use crate::log::run;
 use crate::pg::activity;
 use crate::replication::store::Database;
+use crate::state::listeners::{self, Audience};
 use crate::state::shared;
 use crate::worker::chore::chore;
-use crate::worker::notices::Notices;
 use gundb_replication::reports::{AT_REST_MS, EVERY_MS, Reporter};
 use std::time::{Duration, Instant};
 
@@ -26,7 +26,7 @@ impl Callers {
     }
 
     /// Does the work that is due. Returns the time until the next look; None at a site that nobody has dialled.
-    pub fn run_due(&mut self, mine: &shared::Database, notices: &mut Notices) -> Result<Option<Duration>> {
+    pub fn run_due(&mut self, mine: &shared::Database) -> Result<Option<Duration>> {
         let now = Instant::now();
         if now < self.due {
             return Ok(Some(self.due - now));
@@ -36,7 +36,7 @@ impl Callers {
             return Ok(None);
         }
         if callers.asked_ms.is_some_and(|asked_ms| run::now_ms().abs_diff(asked_ms) < 4 * AT_REST_MS) {
-            self.announce_reports(mine, notices, now)?;
+            self.announce_reports(mine, now)?;
         }
         if activity::is_server_stopping() {
             chore("end the sessions of peers", catalog::terminate_last_callers)?;
@@ -46,7 +46,7 @@ impl Callers {
     }
 
     /// Tells the callers if a report has changed, so that they need not keep asking.
-    fn announce_reports(&mut self, mine: &shared::Database, notices: &mut Notices, now: Instant) -> Result<()> {
+    fn announce_reports(&mut self, mine: &shared::Database, now: Instant) -> Result<()> {
         if self.report_due <= now {
             chore("make a report", || Database::default().own_report())?;
             // A hub of hundreds spends at most a hundredth of its time on this.
@@ -54,7 +54,7 @@ impl Callers {
         }
         let have_news = core::mem::take(&mut mine.callers.lock().have_news);
         if have_news {
-            notices.add_reports();
+            listeners::wake(&Audience::Reports);
         }
         Ok(())
     }

@@ -16,7 +16,6 @@ use crate::worker::store::Transactions;
 use crate::worker::transaction::{TransactionError, transaction};
 use crate::worker::violations;
 use gundb_core::SiteId;
-use gundb_core::copy_detection::Answer;
 use gundb_core::sync::message::Hello;
 use gundb_replication::session::client::CallId;
 use gundb_replication::{ClientSession, LinkConfiguration, Next, Received, Request, Response, SessionError};
@@ -134,9 +133,9 @@ impl PeerConnection {
         self.inquiry = Some(Inquiry::default());
     }
 
-    /// Returns the peer's answer to that question, if it is being asked.
-    pub fn answer(&self, now: Instant) -> Option<Answer> {
-        self.inquiry.as_ref().map(|inquiry| inquiry.answer(now))
+    /// Returns the state of that question, if it is being asked.
+    pub fn inquiry(&self) -> Option<&Inquiry> {
+        self.inquiry.as_ref()
     }
 
     /// Begins to exchange events.

@@ -249,7 +249,7 @@ fn work(mine: &Database) -> Result<bool> {
         let tidy_in = packing.run_due()?.min(reviews.run_due()?).min(self_check.run_due()?).min(rules.run_due(now)?);
         let tidy_in = tidy_in.min(orphans.run_due()?);
         let probes_in = probes.run_due(mine.peers_generation(), &mut peers, &mut notices)?;
-        let callers_in = callers.run_due(mine, &mut notices)?;
+        let callers_in = callers.run_due(mine)?;
         let more = peers.run_due(mine, &mut notices, || mine.is_called() && Instant::now() >= tell_at)?;
         notices.send()?;
         let now = Instant::now();

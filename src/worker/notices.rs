@@ -1,5 +1,5 @@
-//! NOTIFY on channel `gundb` for peers that connect to this site and for `gundb run`, and on `gundb_<stream>` for
-//! applications and for peers that take few streams ([`crate::replication::listening`]).
+//! NOTIFY on channel `gundb` for `gundb run`, and on `gundb_<stream>` for applications. Peers that connect to this site
+//! are woken as [`listeners`].
 //!
 //! Must hold: a full NOTIFY queue blocks nothing else; unsent notifications are retried. The queue fills up while a
 //! listening session keeps a transaction open.
@@ -8,7 +8,7 @@
 
 use crate::error::{Error, Result, state};
 use crate::pg::boundary::{self, try_pg};
-use crate::replication::listening::{CHANNEL, PEERS_CHANNEL, REPORTS_CHANNEL, channel_of};
+use crate::state::listeners::{self, Audience, CHANNEL, StreamSet};
 use crate::worker::event_loop::uptime_ms;
 use crate::worker::transaction::transaction;
 use core::ffi::{CStr, c_char};
@@ -43,25 +43,23 @@ pub struct Notices {
 impl Notices {
     /// Adds a notification for all peers and for `gundb run`.
     pub fn add(&mut self, payload: &CStr) {
-        self.unsent.extend([(CHANNEL.to_owned(), payload.to_owned()), (PEERS_CHANNEL.to_owned(), CString::default())]);
-    }
-
-    /// Adds a notification for the peers that get reports.
-    pub fn add_reports(&mut self) {
-        self.unsent.insert((REPORTS_CHANNEL.to_owned(), CString::default()));
+        listeners::wake(&Audience::All);
+        self.unsent.insert((CHANNEL.to_owned(), payload.to_owned()));
     }
 
     /// Adds notifications of new events in these streams. `pushed_to` is the backend that has received them all.
     pub fn add_streams(&mut self, streams: &[String], pushed_to: Option<i32>) {
+        listeners::wake(&Audience::Streams(&StreamSet::of(streams), pushed_to));
+        if streams.iter().any(|stream| !self.announced.contains(stream)) {
+            self.announced.extend(streams.iter().cloned());
+            self.add(c"");
+        }
         // Unsent payloads pile up while the queue is full.
         let pushed_to = pushed_to.filter(|_| self.unsent.is_empty());
         let payload = pushed_to.and_then(|pid| CString::new(pushed_by(pid)).ok()).unwrap_or_default();
         for stream in streams {
-            if !self.announced.contains(stream) {
-                self.announced.insert(stream.clone());
-                self.add(c"");
-            }
-            self.unsent.extend(channel_of(stream).map(|channel| (channel, CString::default())));
+            self.unsent
+                .extend(CString::new(format!("gundb_{stream}")).ok().map(|channel| (channel, CString::default())));
             self.unsent.insert((CHANNEL.to_owned(), payload.clone()));
         }
     }

@@ -5,18 +5,18 @@
 
 use crate::catalog::{self, Peer};
 use crate::error::Result;
-use crate::log::restore;
+use crate::log::{restore, run};
 use crate::pg::boundary;
 use crate::replication;
 use crate::replication::copy_detection;
 use crate::replication::keyring;
 use crate::replication::peer::Options;
 use crate::settings;
-use crate::state::place::{Standing, standing};
+use crate::state::place::{Standing, standing, unrecorded_promotion};
 use crate::state::shared::Database;
 use crate::worker::compare;
 use crate::worker::connection::PeerConnection;
-use crate::worker::copy_detection::Asking;
+use crate::worker::copy_detection::{Asking, Cause};
 use crate::worker::event_loop;
 use crate::worker::notices::{self, Notices};
 use crate::worker::store::Transactions;
@@ -144,8 +144,15 @@ impl Peers {
                 Standing::Settled => {}
                 Standing::Unsettled(change) => match copy_detection::original_on_this_server()? {
                     Some(original) => return copy_detection::hold(&original).map(|()| Vec::new()),
-                    None => asking = Some(Asking::new(change, &peers, now)),
+                    None if unrecorded_promotion()?.is_some() => asking = Some(Asking::new(Cause::Fenced, &peers, now)),
+                    None => asking = Some(Asking::new(Cause::Moved(change), &peers, now)),
                 },
+                Standing::Held(witness) if peers.iter().any(|peer| peer.name == witness) => {
+                    let since_ms = catalog::recorded_place()?.map_or(0, |recorded| recorded.since_ms);
+                    let held_for = Duration::from_millis(run::now_ms().saturating_sub(since_ms));
+                    asking = Some(Asking::new(Cause::Held(witness, held_for), &peers, now));
+                }
+                // The other copy is a database of this server.
                 Standing::Held(_) => return Ok(Vec::new()),
             }
             let peers = peers.into_iter().filter(|peer| !peer.is_paused && replication::is_dialled(&peer.url));
@@ -193,8 +200,8 @@ impl Peers {
     /// Starts the exchange of events or ends it altogether, as soon as the peers' answers allow a decision.
     fn settle(&mut self, now: Instant) -> Result<()> {
         let Some(asking) = &mut self.asking else { return Ok(()) };
-        let answers = || self.connections.iter().filter_map(|(name, connection)| Some((name, connection.answer(now)?)));
-        match asking.decide(answers().map(|(_, answer)| answer), now) {
+        let inquiries = Vec::from_iter(self.connections.iter().filter_map(|(name, one)| Some((name, one.inquiry()?))));
+        match asking.decide(&inquiries, now) {
             Decision::Ask => return Ok(()),
             Decision::Exchange { is_verified } => {
                 if !asking.settle(is_verified, now)? {
@@ -203,13 +210,13 @@ impl Peers {
                 self.connections.values_mut().for_each(PeerConnection::start_exchange);
             }
             Decision::Hold => {
-                let witness = answers().find(|(_, answer)| matches!(answer, Answer::Alive(_)));
+                let witness = inquiries.iter().find(|(_, inquiry)| matches!(inquiry.answer(now), Answer::Alive(_)));
                 let witness = witness.map_or("", |(name, _)| name);
                 super::log(format!(
                     "gundb: exchanging no events, because peer \"{witness}\" has a session with another copy of this \
                      site"
                 ))?;
-                // This notifies the worker that peers have changed, so it closes all links.
+                // This notifies the worker that peers have changed, so it goes on to ask as a held copy.
                 transaction(|| copy_detection::hold(witness))?;
             }
         }

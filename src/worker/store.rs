@@ -73,7 +73,7 @@ impl Store for Transactions {
     }
 
     fn read(&self, query: &Query) -> Result<Page, TransactionError> {
-        transaction(|| Database::default().read(query))
+        transaction(|| Database::of_worker().read(query))
     }
 
     fn apply(&self, origin: &Origin, delivery: Delivery) -> Result<Vec<Verdict>, TransactionError> {

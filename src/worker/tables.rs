@@ -67,8 +67,6 @@ pub struct KeyBlocks {
     sites: Vec<SiteId>,
     /// Tables for which nothing was left to do, by stream. Only their sequences can change that without a definition.
     settled: BTreeMap<String, Settled>,
-    /// The tables of a restored database whose sequences have skipped ahead.
-    skipped: Vec<Oid>,
     /// Rewrites that are under way, by stream.
     rewrites: BTreeMap<String, Rewrite>,
     /// True if new definitions may concern the sequences that count in ranges.
@@ -159,7 +157,7 @@ impl KeyBlocks {
         let is_alone = !catalog::has_peered()? && self.sites.len() < 2;
         let may_give = if is_alone { None } else { Some(standing()? == Standing::Settled) };
         if may_give == Some(false) {
-            used_keys::skip_keys(&mut self.skipped, LockTimeout::Short)?;
+            used_keys::skip_keys(LockTimeout::Short)?;
         }
         if core::mem::replace(&mut self.may_give, may_give) != may_give {
             self.settled.clear();

@@ -16,6 +16,12 @@ pub const PATIENCE: Duration = Duration::from_secs(30);
 /// Pause between two questions to the same peer.
 pub const ASK_EVERY: Duration = Duration::from_secs(1);
 
+/// The same while the copy is held.
+pub const ASK_HELD_EVERY: Duration = Duration::from_secs(4);
+
+/// Maximum time between the announcement of a promotion and the promotion.
+pub const PROMOTION_WITHIN: Duration = Duration::from_secs(600);
+
 /// Properties of the place where a database runs. A copy differs from its original in at least one.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Location {
@@ -59,6 +65,43 @@ impl Location {
         } else {
             Change::None
         }
+    }
+}
+
+/// The word of an operator or a failover manager, given at a standby, that its primary will never write again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Promotion {
+    /// The timeline of that primary.
+    pub timeline: u32,
+    /// True if the standby has all that the primary has committed.
+    pub is_lossless: bool,
+}
+
+impl Promotion {
+    /// Returns true if this promotion alone leads from the recorded place to the present one. A primary that was
+    /// itself an unconfirmed copy has not recorded its place, so its standby gains nothing by the word.
+    pub fn leads(&self, recorded: &Location, now: &Location) -> bool {
+        (recorded.system, recorded.database, recorded.timeline) == (now.system, now.database, self.timeline)
+            && now.timeline > self.timeline
+    }
+}
+
+/// The time for which the peer that has caused a hold has had no session with the original.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Absence {
+    /// Time since the peer first said so.
+    pub lasted: Duration,
+    /// True if the peer has reported the session on the same connection. Otherwise the peer may have been out of
+    /// reach for the original too, which then needs time to dial it again.
+    pub has_seen_end: bool,
+}
+
+impl Absence {
+    /// Returns true if the original counts as gone. The longer both have run, the more likely the copy is a test
+    /// server, which must not take over while the original restarts. So the absence must last half as long as that.
+    pub fn ends_hold(&self, held_for: Duration, reconnect_max: Duration) -> bool {
+        let least = if self.has_seen_end { PATIENCE } else { PATIENCE + 2 * reconnect_max };
+        self.lasted >= least.max(held_for.saturating_sub(self.lasted) / 2)
     }
 }
 
@@ -210,6 +253,27 @@ mod tests {
         assert_eq!(decide(&[Answer::Unreachable, Answer::Unreachable], 100 * PATIENCE), Decision::Ask);
         assert_eq!(decide(&[Answer::Awaited], 100 * PATIENCE), Decision::Ask);
         assert_eq!(decide(&[], SECOND), Decision::Exchange { is_verified: true });
+    }
+
+    #[test]
+    fn announced_promotion_counts_only_for_the_database_that_its_primary_had_confirmed() {
+        let word = Promotion { timeline: 1, is_lossless: true };
+        let promoted = Location { timeline: 2, directory: None, host: None, ..place() };
+        assert!(word.leads(&place(), &promoted));
+        assert!(!word.leads(&promoted, &promoted), "it is recorded by now");
+        assert!(!word.leads(&place(), &Location { database: 16385, ..promoted.clone() }), "a template");
+        let of_copy = Promotion { timeline: 2, ..word };
+        assert!(!of_copy.leads(&place(), &Location { timeline: 3, ..promoted }), "the primary was a restored backup");
+    }
+
+    #[test]
+    fn hold_ends_after_an_absence_that_no_restart_or_broken_line_explains() {
+        let ends = |lasted: u32, has_seen_end, held_for: u32| {
+            Absence { lasted: lasted * SECOND, has_seen_end }.ends_hold(held_for * SECOND, 60 * SECOND)
+        };
+        assert!(!ends(29, true, 45) && ends(30, true, 45));
+        assert!(!ends(149, false, 200) && ends(150, false, 200));
+        assert!(!ends(600, true, 86_400 + 600) && ends(43_200, true, 86_400 + 43_200));
     }
 
     #[test]

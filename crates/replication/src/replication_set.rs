@@ -127,6 +127,8 @@ pub enum Page {
         more: bool,
         /// Transactions were held back.
         held_back: bool,
+        /// Number of own events that may not leave yet, for an unknown time. The receiver is told of them as a backlog.
+        unreleased: u64,
         /// The first shortened event that the receiver cannot be sent.
         withheld: Option<Dot>,
         /// Holes before events of the page, and those at which lanes stop because the receiver does not take them.
@@ -190,6 +192,7 @@ impl Page {
             requires,
             more,
             held_back: filter.holds_back(),
+            unreleased: 0,
             withheld: filter.withheld,
             holes: Vec::new(),
             lacking: 0,
@@ -244,6 +247,7 @@ impl Page {
             requires,
             more: false,
             held_back: false,
+            unreleased: 0,
             withheld: None,
             holes: Vec::new(),
             lacking: 0,

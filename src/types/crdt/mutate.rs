@@ -11,9 +11,11 @@ use crate::pg::call::{Call, ret};
 use crate::pg::jsonb::{self, JsonbError};
 use crate::pg::random;
 use crate::sql_function;
+use crate::state::place;
 use gundb_core::crdt::{Crdt, Replica};
 use gundb_core::{Json, Limits, Printer};
 use pgrx::pg_sys::{self, Datum};
+use std::cell::Cell;
 
 /// Returns argument 0 with a change. (The delta that core returns has no use here.)
 fn change(call: Call, change: impl FnOnce(&mut Crdt) -> Result<Crdt>) -> Result<Datum> {
@@ -40,9 +42,13 @@ fn database() -> Result<Replica> {
             .into());
     }
     let site = run::site_of_writer()?;
-    // SAFETY: not in recovery, so there is a timeline to insert into; a database is set before any SQL runs.
-    let (system, timeline, oid) =
-        unsafe { (pg_sys::GetSystemIdentifier(), pg_sys::GetWALInsertionTimeLine(), pg_sys::MyDatabaseId.to_u32()) };
+    thread_local! {
+        /// The system, timeline and database, which stay while the server is a primary.
+        static PLACE: Cell<Option<(u64, u32, u32)>> = const { Cell::new(None) };
+    }
+    let read = || place::before_promotions().map(|place| (place.system, place.timeline, place.database));
+    let (system, timeline, oid) = PLACE.get().map_or_else(read, Ok)?;
+    PLACE.set(Some((system, timeline, oid)));
     Ok(Replica::of_database(site, system, timeline, oid))
 }
 

@@ -52,6 +52,8 @@ codes! {
     FsyncOff = "fsync_off", "A power failure can damage the database";
     SynchronousCommitOff = "synchronous_commit_off", "A crash can lose the last events";
     StandbyMissing = "standby_missing", "A synchronous standby is missing";
+    StandbyAwaited = "standby_awaited", "Events wait for a standby";
+    StandbyAsynchronous = "standby_asynchronous", "A failover could make things count twice";
     DiskFilling = "disk_filling", "The disk is filling up";
     DiskUnmeasured = "disk_unmeasured", "The free space on the disk is not known";
     ClockLarge = "clock_large", "The site's vector clock is very large";
@@ -78,6 +80,7 @@ codes! {
     EventsMalformed = "events_malformed", "Events were refused as invalid";
     EventsIgnored = "events_ignored", "Events are ignored";
     ConsumerOverdue = "consumer_overdue", "A consumer has left events unread";
+    ConsumerWorkReturned = "consumer_work_returned", "A consumer may do work twice after a restore";
     EventsParked = "events_parked", "A consumer has parked events that need a person";
 
     // Copies of the site.

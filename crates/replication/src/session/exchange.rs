@@ -66,6 +66,8 @@ pub(super) struct Exchange {
     pulled_ms: u64,
     /// Time of the next pull, if the server end asked what is held here.
     pull_at: Option<u64>,
+    /// The server end has said in its last bundle that more events are to come.
+    is_more_promised: bool,
     /// Time of the first refusal.
     refused_ms: Option<u64>,
     /// The refusal for which the session before ended.
@@ -94,6 +96,7 @@ impl Exchange {
             idle: 0,
             pulled_ms: 0,
             pull_at: None,
+            is_more_promised: false,
             refused_ms: None,
             refused_before,
         }
@@ -126,7 +129,8 @@ impl Exchange {
     /// Returns whether events are delayed in either direction.
     pub(super) fn delays(&self) -> bool {
         let gathers = self.pulls.is_pausing() || self.pushes.is_pausing() && self.sender.has_news();
-        gathers || self.sender.waits() || self.ready.is_some() || !self.arrived.is_empty()
+        let is_awaited = self.is_more_promised && self.pull_at.is_some();
+        gathers || is_awaited || self.sender.waits() || self.ready.is_some() || !self.arrived.is_empty()
     }
 
     /// Makes a pull due now, however many have brought nothing.
@@ -166,6 +170,7 @@ impl Exchange {
                 self.pulls.passed(&bundle, bundle.backlog, now_ms);
                 let asks = bundle.transactions.is_empty();
                 self.flowing = !asks;
+                self.is_more_promised = bundle.backlog > 0;
                 self.idle = if asks { self.idle } else { 0 };
                 self.window = if asks || self.has_raced(now_ms) { 1 } else { PULLS_MAX.min(self.window + 1) };
                 if asks {

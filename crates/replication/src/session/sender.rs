@@ -212,7 +212,18 @@ impl Sender {
             return None;
         }
         match page {
-            Page::Transactions { transactions, epochs, bases, requires, more, held_back, withheld, holes, lacking } => {
+            Page::Transactions {
+                transactions,
+                epochs,
+                bases,
+                requires,
+                more,
+                held_back,
+                unreleased,
+                withheld,
+                holes,
+                lacking,
+            } => {
                 // The peer takes this for a refusal, which must stop nothing that it sends.
                 let stopped =
                     holes.iter().find(|hole| !hole.is_taken()).map(|hole| Dot { seq: SEQ_MAX, ..hole.anchor });
@@ -221,6 +232,10 @@ impl Sender {
                 self.held_back_ms = if held_back { self.held_back_ms.or(Some(now_ms)) } else { None };
                 let events = || transactions.iter().flat_map(|transaction| &transaction.events);
                 let Some(first) = events().next().map(|event| event.dot) else {
+                    if unreleased > 0 {
+                        self.backlog = unreleased;
+                        return None;
+                    }
                     return if more { None } else { self.end_of_backlog() };
                 };
                 let count = events().count() as u64;
@@ -229,6 +244,7 @@ impl Sender {
                 let bundle = self.bundle(transactions, epochs, None, requires.clone());
                 let left = if more { lacking.saturating_sub(count) } else { 0 };
                 self.sent(first, content, Load { bytes, events: count, left, lasts: true }, requires);
+                self.backlog = self.backlog.max(unreleased);
                 self.gather_ms = (!more).then_some(now_ms + GATHER_MS.min(count / GATHER_EVENTS));
                 Some(bundle)
             }

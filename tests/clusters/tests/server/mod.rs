@@ -1,5 +1,7 @@
 //! gundb in a server that has other duties: standbys, maintenance, pools, other databases and other roles.
 
+mod failover;
+mod listeners;
 mod neighbours;
 mod pools;
 mod reports;
