@@ -96,7 +96,7 @@ test-arm64: binary-arm64 extension-15 ## The program for 64-bit ARM under qemu
 
 # --- what tests need --------------------------------------------------------------------------------------------------
 
-setup-server setup-bench setup-browser setup-lint setup-postgis: setup-%: setup
+setup-server setup-bench setup-browser setup-lint setup-postgis setup-patroni: setup-%: setup
 	@tests/setup.sh $*
 
 # Naming an example gives the dependencies the features that they have in tests, without building those.
@@ -205,6 +205,9 @@ test-mixed: extension-15 program ## Sites of the last release and of this versio
 
 test-postgis: extension-15 setup-postgis ## Geometries in a tracked table arrive byte for byte; installs Debian's PostGIS
 	@tests/clusters.sh -- --ignored postgis
+
+test-patroni: extension-15 program setup-patroni ## A hub under Patroni and HAProxy, with a shop and a device: 20 switchovers and 20 kills (ROUNDS=1 for 2 and 2)
+	@tests/patroni.sh $(or $(ROUNDS),10)
 
 test-packages: extension-15 ## Debian packages on a bare Debian: install, use, purge
 	@tests/packages.sh

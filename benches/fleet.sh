@@ -5,7 +5,8 @@
 #
 # curve    for each size: the hub's processor time and WAL for a delivery of one event, from a device that takes only the
 #          hub's prices and from a site that holds everything; the bytes of that site's reconnection
-# devices  300 devices that write every ten seconds: the time from an append to its commit at the hub
+# devices  100 and 300 connected devices that write 30 events a second in all: the hub's processor time, and the time
+#          from an append to its commit at the hub
 #
 # FLEET_SIZES lists sizes as SITESxRUNS, each with ten streams. The first is the rival of the others.
 set -euo pipefail
@@ -15,6 +16,7 @@ cd "$(dirname "$0")/.."
 source tests/cluster.sh
 
 readonly sizes=${FLEET_SIZES:-10x1 300x6 300x60 300x400} deliveries=40 pause_ms=50 count=${FLEET_DEVICES:-300}
+readonly writes_a_second=30
 readonly settings=(shared_buffers=1GB max_wal_size=16GB checkpoint_timeout=1h autovacuum=off)
 
 sql() { psql -X -q -A -t -v ON_ERROR_STOP=1 "$@"; }
@@ -132,25 +134,38 @@ curve() {
     echo 'Targets at 180,000 entries: at most 1.5× for a delivery, and 20,000 B without news.'
 }
 
-many_devices() {
-    start_hub 300x60 max_connections="$((count + 20))" track_commit_timestamp=on
-    echo "$count devices join, and each learns of all others; 300 take half an hour" >&2
-    start_devices "$count"
-    # In the first round, each device begins a lane and sends its first epoch.
-    devices_write 1 10000
-    local begun before after
+# fleet COUNT: prints the hub's thousandths of a core, and the milliseconds from an append to its commit at the hub, at
+# p50 and p99. Together the devices write as often, whatever their number.
+fleet() {
+    local between_ms=$((1000 * $1 / writes_a_second)) rounds=$((60 * writes_a_second / $1)) begun before after
+    start_hub 300x60 max_connections="$(($1 + 20))" track_commit_timestamp=on
+    echo "$1 devices join, and each learns of all others" >&2
+    start_devices "$1"
+    # In the first rounds, each device begins a lane and sends its first epoch.
+    devices_write "$((rounds / 2))" "$between_ms"
     begun=$(at hub -c 'SELECT now()')
     read -ra before <<<"$(hub_totals)"
-    devices_write 6 10000
-    await hub "SELECT count(*) = 7 * $count FROM sales WHERE type = 'Sold'"
+    devices_write "$rounds" "$between_ms"
+    await hub "SELECT count(*) = ($rounds / 2 + $rounds) * $1 FROM sales WHERE type = 'Sold'"
     read -ra after <<<"$(hub_totals)"
-    at hub -c "SELECT format('$count devices, an event each every 10 s, 180,000 entries: at the hub after %s ms at p50, %s at p99 (target: 1000), %s at most; the hub takes %s %% of a core',
-                             round(percentile_cont(0.5) WITHIN GROUP (ORDER BY ms)), round(percentile_cont(0.99) WITHIN GROUP (ORDER BY ms)), round(max(ms)),
-                             $(((after[0] - before[0]) / 600000000)))
-                 FROM sales, LATERAL (SELECT 1000 * extract(epoch FROM pg_xact_commit_timestamp(sales.xmin) - hlc::timestamptz)) AS took (ms)
-                WHERE type = 'Sold' AND hlc > '$begun'::timestamptz"
+    at hub -F ' ' -c "SELECT round($((after[0] - before[0])) / 1e6 / extract(epoch FROM now() - '$begun')),
+                             round(percentile_cont(0.5) WITHIN GROUP (ORDER BY ms)), round(percentile_cont(0.99) WITHIN GROUP (ORDER BY ms))
+                        FROM sales, LATERAL (SELECT 1000 * extract(epoch FROM pg_xact_commit_timestamp(sales.xmin) - hlc::timestamptz)) AS took (ms)
+                       WHERE type = 'Sold' AND hlc > '$begun'::timestamptz" >>"$cluster_home/fleets"
     stop_devices
     remove hub
+}
+
+many_devices() {
+    fleet "$((count / 3))"
+    fleet "$count"
+    echo "$writes_a_second writes a second in all, to a hub whose clock has 180,000 entries"
+    printf '%9s | %11s | %7s | %7s\n' devices '% of a core' 'p50, ms' 'p99, ms'
+    awk -v few="$((count / 3))" -v many="$count" '
+        { share[NR] = $1 / 10; printf "%9d | %11.1f | %7d | %7d\n", NR == 1 ? few : many, share[NR], $2, $3 }
+        END { printf "%9d | %11.1f | computed, on the line through both\n", 1000, share[1] + (share[2] - share[1]) * (1000 - few) / (many - few)
+              printf "Processor time of %d devices / %d: %.2f (target: at most 1.5). Target for p99: 1000.\n", many, few, share[2] / share[1] }' \
+        "$cluster_home/fleets"
 }
 
 (($#)) || set -- curve devices

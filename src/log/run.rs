@@ -11,8 +11,8 @@ use crate::pg::scan::Visibility;
 use crate::pg::{advisory, random};
 use crate::state::change_log::{self, Change};
 use crate::state::shared::{self, Database, NoStamp, Running, Stamp, database};
-use crate::state::transaction;
 use crate::state::writers::Target;
+use crate::state::{place, transaction};
 use gundb_core::{Clock, Dot, Epoch, Hlc, Run, SiteId};
 use pgrx::pg_sys;
 use uuid::Uuid;
@@ -42,6 +42,8 @@ pub fn open() -> Result<(&'static Database, Running)> {
     }
     if !running.is_recorded() && transaction::with(|t| t.recorded) != Some(running.run) {
         record(database, &running)?;
+        // The worker does that too, but the server may be shut down again before it has.
+        place::record_lossless_promotion()?;
     }
     Ok((database, running))
 }

@@ -15,7 +15,7 @@ use crate::pg::{advisory, datum};
 use crate::replication::session;
 use crate::sql_function;
 use crate::state::listeners::{self, Audience};
-use crate::state::place::{Standing, before_promotions, has_past, here, standing, unrecorded_promotion};
+use crate::state::place::{Standing, has_past, here, record, standing};
 use crate::state::{shared, transaction};
 use crate::tracking::used_keys::{end_skipping, skip_keys};
 use gundb_core::copy_detection::{Location, decode_question, encode_answer, encode_question};
@@ -42,10 +42,6 @@ pub fn try_settle(decision: PlaceDecision<'_>) -> Result<bool> {
     settle(decision, LockTimeout::Short)
 }
 
-fn record(decision: PlaceDecision<'_>) -> Result<()> {
-    catalog::record_place(&here(), &before_promotions()?, decision)
-}
-
 fn settle(decision: PlaceDecision<'_>, patience: LockTimeout) -> Result<bool> {
     advisory::lock_place()?;
     let has_fresh_keys = standing()? == Standing::Settled || skip_keys(patience)?;
@@ -56,11 +52,11 @@ fn settle(decision: PlaceDecision<'_>, patience: LockTimeout) -> Result<bool> {
     Ok(has_fresh_keys)
 }
 
-/// Records the place of a new site, or after a lossless promotion, so that a restart does not make it look restored.
+/// Records the place of a new site, so that a restart does not make it look restored.
 pub fn settle_new() -> Result<()> {
     let is_new =
         shared::database()?.running().run != 0 && catalog::has_place()? && catalog::recorded_place()?.is_none();
-    if is_new && !has_past()? || unrecorded_promotion()?.is_some_and(|promotion| promotion.is_lossless) {
+    if is_new && !has_past()? {
         record(PlaceDecision::Free { is_verified: true })?;
     }
     Ok(())

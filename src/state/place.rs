@@ -2,8 +2,9 @@
 //!
 //! Unsafe: reads PostgreSQL's system identifier, timeline and data directory.
 
-use crate::catalog::{self, Recorded};
+use crate::catalog::{self, PlaceDecision, Recorded};
 use crate::error::Result;
+use crate::pg::{advisory, spi};
 use crate::state::{promotion, shared};
 use gundb_core::copy_detection::{Change, Location, Promotion};
 use pgrx::pg_sys;
@@ -67,6 +68,27 @@ pub fn standing() -> Result<Standing> {
 /// Returns the promotion of this primary, if it was announced and its place is not recorded yet.
 pub fn unrecorded_promotion() -> Result<Option<Promotion>> {
     Ok(if catalog::has_place()? { catalog::recorded_place()?.as_ref().and_then(promotion_from) } else { None })
+}
+
+/// Records the place after a lossless promotion. Returns false if another transaction is doing that.
+pub fn record_lossless_promotion() -> Result<bool> {
+    let is_due =
+        || Result::Ok(promotion::announced().is_some() && unrecorded_promotion()?.is_some_and(|it| it.is_lossless));
+    if !is_due()? {
+        return Ok(true);
+    }
+    if !advisory::try_lock_name("gundb promotion", "") {
+        return Ok(false);
+    }
+    if is_due()? {
+        spi::with_latest_snapshot(|| record(PlaceDecision::Free { is_verified: true }))?;
+    }
+    Ok(true)
+}
+
+/// Records the place where this database runs now.
+pub fn record(decision: PlaceDecision<'_>) -> Result<()> {
+    catalog::record_place(&here(), &before_promotions()?, decision)
 }
 
 fn promotion_from(recorded: &Recorded) -> Option<Promotion> {

@@ -12,7 +12,7 @@ use crate::replication::copy_detection;
 use crate::replication::keyring;
 use crate::replication::peer::Options;
 use crate::settings;
-use crate::state::place::{Standing, standing, unrecorded_promotion};
+use crate::state::place::{Standing, record_lossless_promotion, standing, unrecorded_promotion};
 use crate::state::shared::Database;
 use crate::worker::compare;
 use crate::worker::connection::PeerConnection;
@@ -135,6 +135,7 @@ impl Peers {
             let standing = standing()?;
             if standing == Standing::Settled {
                 copy_detection::settle_new()?;
+                is_whole = record_lossless_promotion()?;
             }
             if !generation.1 {
                 return Ok(Vec::new());

@@ -6,7 +6,7 @@ cd "$(dirname "$0")/../.."
 tests/python-environment.sh
 venv=target/venv-python
 package=clients/python
-typed=(tests/{storm,load,two_sites,releases} tests/{manual,tiers}.py benches/retention.py)
+typed=(tests/{storm,load,two_sites,releases,failover} tests/{manual,tiers}.py benches/retention.py)
 untyped=(tests/console benches/console.py)
 
 "$venv/bin/ruff" check --no-cache "$package" "${typed[@]}" "${untyped[@]}"

@@ -20,9 +20,12 @@ const PATIENCE: Duration = Duration::from_secs(300);
 fn main() -> Result<()> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let [directory, url, count] = arguments.as_slice() else { return Err("usage: devices DIRECTORY URL COUNT".into()) };
-    let start =
-        |number| device(&Path::new(directory).join(format!("device-{number}")), &format!("device-{number}"), url);
-    let devices = (0..count.parse::<u32>()?).map(start).collect::<Result<Vec<_>>>()?;
+    let directory = Path::new(directory);
+    // Each joins alone. Were all connected meanwhile, each would get the definitions of each new one in a delivery.
+    let edges = (0..count.parse::<u32>()?).map(|number| join(directory, &format!("device-{number}"), url));
+    let edges = edges.collect::<Result<Vec<_>>>()?;
+    let connected = |edge: Arc<Edge>| connect(&edge, directory, url).map(|daemon| (edge, daemon));
+    let devices = edges.into_iter().map(connected).collect::<Result<Vec<_>>>()?;
     devices.iter().try_for_each(|(_, daemon)| await_sync(daemon))?;
     println!("ready");
     for line in std::io::stdin().lines() {
@@ -34,14 +37,19 @@ fn main() -> Result<()> {
     Ok(())
 }
 
-fn device(directory: &Path, name: &str, url: &str) -> Result<(Arc<Edge>, Daemon)> {
+fn join(directory: &Path, name: &str, url: &str) -> Result<Arc<Edge>> {
     // All devices share one disk here, which is not what is measured.
     let options = Options { durability: Durability::Lazy, ..Options::default() };
-    let edge = Arc::new(Edge::create(directory, name, options)?);
+    let edge = Arc::new(Edge::create(&directory.join(name), name, options)?);
+    connect(&edge, directory, url)?.stop();
+    Ok(edge)
+}
+
+fn connect(edge: &Arc<Edge>, directory: &Path, url: &str) -> Result<Daemon> {
     let mut daemon = Daemon::new(edge.clone(), Edge::limits())?;
     daemon.apply(Config::parse(&format!("[[peer]]\nname = 'hub'\nurl = '{url}'\npull = ['prices']"), directory)?)?;
     await_sync(&daemon)?;
-    Ok((edge, daemon))
+    Ok(daemon)
 }
 
 fn await_sync(daemon: &Daemon) -> Result<()> {

@@ -282,6 +282,7 @@ async fn copy_of_an_invited_site_is_held_until_the_original_is_gone() {
     primary.stop(Stop::Immediate);
     comes_to(&office, "SELECT count(*) FROM sales", "2").await;
     assert_eq!(copy.value(CODES).await, "[]");
+    comes_to(&copy, "SELECT status FROM gundb.check_health('peers')", "OK").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

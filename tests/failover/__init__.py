@@ -1,0 +1,1 @@
+"""A hub under Patroni, set up as docs/how-to/patroni.md says."""
