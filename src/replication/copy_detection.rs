@@ -1,8 +1,9 @@
 //! Decides whether this database may exchange events, or is a copy of a site that still runs elsewhere.
 //!
 //! Must hold: after a restart in place no peer is asked. A database in a new place neither sends nor accepts events
-//! before the worker has asked its peers ([`gundb_core::copy_detection`]). A hold ends when the original is
-//! gone, or by an administrator. The new place is recorded only when the sequences have skipped ahead, and the identity does not change while they do.
+//! before the worker has asked its peers ([`gundb_core::copy_detection`]), unless its promotion was announced. A hold
+//! ends when the original is gone, or by an administrator. The new place is recorded only when the sequences have
+//! skipped ahead, and the identity does not change while they do.
 //!
 //! Unsafe: reads the database's oid.
 

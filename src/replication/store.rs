@@ -75,15 +75,15 @@ pub struct Database {
     reader: Reader,
 }
 
-/// The one for whom pages are read. They differ in what they do about a [standby](standby_slots) that is missing.
+/// The processes that read pages. They differ in what they do about a [standby](standby_slots) that is missing.
 #[derive(Default, Clone, Copy, PartialEq, Eq)]
 enum Reader {
-    /// It fails, since a bundle cannot say that more is to come.
+    /// An export, which fails, since a bundle cannot say that more is to come.
     #[default]
     Courier,
     /// The backend of a peer that dials in.
     Session,
-    /// It must not wait, since it serves all peers that this site dials.
+    /// The worker, which must not wait, since it serves all peers that this site dials.
     Worker,
 }
 

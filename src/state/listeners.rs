@@ -122,9 +122,9 @@ pub fn unlisten() {
 
 /// The backends of this database that have news.
 pub enum Audience<'a> {
-    /// Those that hear of one of these streams, except for the backend that has received all the events itself.
+    /// Backends that hear of one of these streams, except for the one that has received all the events itself.
     Streams(&'a StreamSet, Option<i32>),
-    /// Those that get reports.
+    /// Backends that get reports.
     Reports,
     /// The one with this process id.
     Backend(i32),

@@ -3,7 +3,8 @@
 //! | file | lifetime |
 //! |---|---|
 //! | `shared`, `mailbox`, `writers`, `preload` | from start to stop of the server, in shared memory |
-//! | `lane_heads`, `last_writers`, `change_log`, `promises`, `callers`, `unwritten`, `listeners`, `promotion` | the same |
+//! | `lane_heads`, `last_writers`, `change_log`, `promises`, `callers`, `unwritten` | the same |
+//! | `listeners`, `promotion` | the same |
 //! | `transaction`, `changes`, `partitions`, `event_cache`, `step` | a transaction |
 //! | `appending`, `drop_permission` | a statement |
 //! | `stream` | until a stream's table changes |

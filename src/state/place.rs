@@ -99,7 +99,7 @@ fn promotion_from(recorded: &Recorded) -> Option<Promotion> {
 /// that it had before them.
 pub fn before_promotions() -> Result<Location> {
     let now = here();
-    let Some(recorded) = (if catalog::keeps_losses()? { catalog::recorded_place()? } else { None }) else {
+    let Some(recorded) = (if catalog::has_place()? { catalog::recorded_place()? } else { None }) else {
         return Ok(now);
     };
     let Recorded { place, first, .. } = &recorded;

@@ -31,8 +31,8 @@ thread_local! {
     static UNSHARED: RefCell<HashSet<(Oid, u64)>> = RefCell::default();
 }
 
-/// Makes the shared sequences skip ahead, unless they have in this place. Returns false if a lock has lasted longer than
-/// `patience`.
+/// Makes the shared sequences skip ahead, unless they have in this place. Returns false if a lock has lasted longer
+/// than `patience`.
 pub fn skip_keys(patience: LockTimeout) -> Result<bool> {
     let (database, running) = run::open()?;
     if matches!(patience, LockTimeout::Session) {

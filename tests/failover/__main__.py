@@ -12,10 +12,10 @@ from pathlib import Path
 from typing import Any
 
 import psycopg
-
-from failover.patroni import Hub
 from load.bench import Bench, Figure, Lab, Server, until
 from storm.production.world import ask
+
+from failover.patroni import Hub
 
 TABLES = """
 CREATE SEQUENCE receipt_no;

@@ -12,7 +12,6 @@ from pathlib import Path
 from typing import Any
 
 import psycopg
-
 from load.bench import Lab, until
 from storm.production.machines import USER
 
@@ -59,9 +58,9 @@ class Hub:
         )
         (lab.directory / "haproxy.cfg").write_text(HAPROXY.format(port=self.port) + "".join(servers))
         self.spawn("haproxy", ["/usr/sbin/haproxy", "-db", "-f", "haproxy.cfg"])
-        lab.stack.callback(lambda: [self.kill(node) for node in list(self.managers)])
         for node in NODES:
             self.start(node)
+            lab.stack.callback(self.kill, node)
         self.await_pair()
 
     def spawn(self, name: str, command: list[str]) -> subprocess.Popen[bytes]:
@@ -125,7 +124,9 @@ class Hub:
 
     def kill(self, node: str) -> None:
         """Ends Patroni and the server at once, as a power failure does."""
-        manager = self.managers.pop(node)
+        manager = self.managers.pop(node, None)
+        if manager is None:
+            return
         manager.kill()
         manager.wait()
         with contextlib.suppress(OSError):

@@ -7,6 +7,7 @@ mod layouts;
 mod network;
 mod rows;
 mod specification;
+mod steps;
 
 /// Returns the seeds of a test: `usual` many, or as many as `GUNDB_SEEDS` says.
 fn seeds(usual: u64) -> std::ops::RangeInclusive<u64> {

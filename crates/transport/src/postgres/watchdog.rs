@@ -45,7 +45,7 @@ pub(super) struct Watchdog {
 #[derive(PartialEq, Eq)]
 enum Backend {
     Works,
-    /// It waits for the disk, or for a lock that is only ever held for a moment. The text names the wait.
+    /// A wait for the disk, or for a lock that is only ever held for a moment, with its name.
     Waits(String),
     /// The server does not answer, or is no longer the one that has the backend.
     Lost(&'static str),

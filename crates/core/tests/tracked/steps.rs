@@ -1,0 +1,92 @@
+//! The rows that a script means at a follower, and the writes that its step has missed.
+
+use std::collections::BTreeMap;
+
+use gundb_core::migration::Moment;
+use gundb_core::tracked::{Change, Doubt, INSERTED, Loss, STEP, UPDATED};
+use gundb_core::{Hlc, Run, StreamId};
+use serde_json::json;
+use uuid::Uuid;
+
+use super::network::{LIMA, Network, PARIS, TOKYO, site_id};
+
+const STREAM: StreamId = StreamId(Uuid::nil());
+
+/// Paris is the author, and all sites have one row.
+fn with_a_row() -> Network {
+    let mut network = Network::default();
+    network.write(PARIS, INSERTED, json!({"price": 1, "seen": 1}));
+    network.meet();
+    network
+}
+
+fn last_stamp(network: &Network) -> Hlc {
+    network.events.last().unwrap().mark.hlc
+}
+
+/// Returns step 1 at tokyo, whose script has just ended at paris.
+fn step_now(network: &Network) -> Moment {
+    let run = Run::new(1).unwrap();
+    Moment {
+        step: 1,
+        author: site_id(PARIS),
+        run,
+        hlc: Hlc::tick(last_stamp(network), 0).unwrap(),
+        context: network.held[PARIS].iter().map(|mark| mark.dot(STREAM)).collect(),
+        reported: BTreeMap::new(),
+        is_unproven: false,
+        here: (site_id(TOKYO), run),
+    }
+}
+
+fn passes_over(moment: &Moment, network: &Network) -> Option<bool> {
+    let changes: Vec<Change> = network.history().changes().to_vec();
+    moment.passes_over(&changes, STREAM)
+}
+
+#[test]
+fn script_passes_over_a_row_that_the_author_has_written_since() {
+    let mut network = with_a_row();
+    let moment = step_now(&network);
+    assert_eq!(passes_over(&moment, &network), None);
+    network.write(PARIS, UPDATED, json!({"price": 2}));
+    assert_eq!(passes_over(&moment, &network), Some(false));
+}
+
+#[test]
+fn own_writes_are_never_later_and_are_doubted_beside_a_later_one() {
+    let mut network = with_a_row();
+    let moment = step_now(&network);
+    network.write(TOKYO, UPDATED, json!({"price": 2}));
+    assert_eq!(passes_over(&moment, &network), None);
+    network.write(PARIS, UPDATED, json!({"seen": 2}));
+    assert_eq!(passes_over(&moment, &network), Some(true));
+}
+
+#[test]
+fn write_of_another_follower_is_later_once_it_has_reported_the_step() {
+    let mut network = with_a_row();
+    let mut moment = step_now(&network);
+    let reported = Hlc::tick(moment.hlc, 0).unwrap();
+    network.write(LIMA, UPDATED, json!({"price": 2}));
+    assert_eq!(passes_over(&moment, &network), None);
+    moment.reported.insert(site_id(LIMA), last_stamp(&network));
+    assert_eq!(passes_over(&moment, &network), None);
+    moment.reported.insert(site_id(LIMA), reported);
+    assert_eq!(passes_over(&moment, &network), Some(false));
+}
+
+#[test]
+fn write_that_is_concurrent_with_a_step_is_a_loss_unless_it_is_quiet() {
+    for (written, has_seen_step, wanted) in [("price", false, 1), ("seen", false, 0), ("price", true, 0)] {
+        let mut network = with_a_row();
+        network.append(PARIS, network.new_id(), UPDATED, json!({"price": 100}), json!({STEP: 1}));
+        if has_seen_step {
+            network.meet();
+        }
+        network.write(TOKYO, UPDATED, json!({written: 2}));
+        let history = network.history();
+        let losses = Vec::from_iter(history.beside_steps(|column| column == "seen").into_iter().map(|(_, loss)| loss));
+        assert_eq!(losses, vec![Loss::OfStep(1, Doubt::Concurrent); wanted], "{written} {has_seen_step}");
+    }
+}
