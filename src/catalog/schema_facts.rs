@@ -134,6 +134,11 @@ pub fn has_extension(name: &str) -> Result<bool> {
     Ok(!select("SELECT FROM pg_extension WHERE extname = $1", &[arg::text(name)], |_| Some(()))?.is_empty())
 }
 
+/// Returns the qualified names of all materialized views.
+pub fn materialized_views() -> Result<Vec<String>> {
+    select("SELECT oid::regclass::text FROM pg_class WHERE relkind = 'm'", &[], |row| row.text(1))
+}
+
 /// Returns the caller's materialized views that have never been filled, in the order of their creation.
 pub fn empty_materialized_views() -> Result<Vec<String>> {
     let statement = "SELECT c.oid::regclass::text FROM pg_class c

@@ -16,6 +16,7 @@ use crate::tracking::pinned::Settings;
 use gundb_core::SiteId;
 use gundb_core::migration::objects::{self, Fact, ObjectChanges, Objects, PART, agree, whole_of};
 use gundb_core::migration::{Position, ancestors};
+use pgrx::pg_sys::Oid;
 use serde::{Deserialize, Serialize};
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -215,6 +216,38 @@ pub fn lacking_since(command: u32) -> Result<Option<String>> {
         transaction::with(|t| t.step.get_or_insert_default().shared_objects.insert(one.object, false));
     }
     Ok(needed.into_iter().next().map(|one| one.object))
+}
+
+/// Takes the objects that a script names for shared. It may have created them at followers, and changed nothing here.
+pub fn share_named(statements: &[String]) -> Result<()> {
+    let Some(Local(local)) = Local::read()? else { return Ok(()) };
+    let rest = BTreeSet::from_iter(local.iter().filter(|name| !objects::is_named_in(name, statements)).cloned());
+    if rest == local { Ok(()) } else { Local(rest).write() }
+}
+
+/// Returns the untracked tables that the author has created for itself alone.
+pub fn local_tables() -> Result<Vec<Oid>> {
+    let (Local(local), mut tables) = (Local::read()?.unwrap_or_default(), Vec::new());
+    for table in if local.is_empty() { Vec::new() } else { catalog::shaped_tables()? } {
+        let facts = catalog::relation_facts(table.oid)?;
+        tables.extend(facts.filter(|facts| !facts.is_tracked && local.contains(&facts.object)).map(|_| table.oid));
+    }
+    Ok(tables)
+}
+
+/// Returns the statements that remove the author's local indexes, views and functions from a site that has its dump.
+pub fn local_drops() -> Result<Vec<String>> {
+    let Local(local) = Local::read()?.unwrap_or_default();
+    let named = |kind: &str| {
+        let names = local.iter().filter_map(|name| name.rsplit(PART).next()?.strip_prefix(kind));
+        Vec::from_iter(names.map(str::to_owned))
+    };
+    let materialized = catalog::materialized_views()?;
+    let (stored, plain) = named("view ").into_iter().partition(|name| materialized.contains(name));
+    let kinds =
+        [("INDEX", named("index ")), ("MATERIALIZED VIEW", stored), ("VIEW", plain), ("ROUTINE", named("function "))];
+    let drops = kinds.into_iter().filter(|(_, names)| !names.is_empty());
+    Ok(drops.map(|(kind, names)| format!("DROP {kind} IF EXISTS {}", names.join(", "))).collect())
 }
 
 /// Returns true if followers have an object.

@@ -25,8 +25,9 @@ sql_function! {
             return Err(Error::new(state::SERIALIZATION, "a step was made since the dump began").hint("Dump again.").into());
         }
         let parts = vec![script::parse(call.required(call.text(0), "dump")?)?.0];
-        let (lists, afterwards) = (catalog::migration_lists()?, local_options(&plan.role)?);
+        let lists = catalog::migration_lists()?;
         let objects = account::for_dump(status::has_followers(plan.role.own)?)?;
+        let afterwards = [local_options(&plan.role)?, account::local_drops()?].concat();
         let body = Body { lists, afterwards, detached: detached_tables()?, ..Body::new(parts, objects)? };
         warn_of_local_rows()?;
         warn_of_hidden_ranges()?;

@@ -167,6 +167,10 @@ impl Plan {
             return Ok(Duty::Wait("it has not caught up with its peers yet".to_owned()));
         }
         let shapes = catalog::shapes()?;
+        // The dump may have committed since the plan was read, and its tables would seem to be the site's own.
+        if SchemaProgress::read()?.is_some() {
+            return Ok(Duty::Wait("it has just got its tables".to_owned()));
+        }
         let is_among = |dump: &Entry| dump.head.tables.keys().any(|name| shapes.contains_key(name));
         let dump = steps.dump(self.until().filter(|until| *until > 0).unwrap_or(u32::MAX));
         Ok(match (shapes.keys().next(), dump) {

@@ -73,6 +73,13 @@ pub fn note_write(table: Oid, may_insert: bool) {
     }
 }
 
+/// Notes the tables that a statement of the author's script has read.
+pub fn note_reads(tables: &mut dyn Iterator<Item = Oid>) {
+    if step::running() == Some(Runner::Author) {
+        transaction::with(|t| t.step.get_or_insert_default().statement.read.extend(tables));
+    }
+}
+
 /// Runs before a utility statement. Returns what [`after`] needs, if it is to be called.
 pub fn before<'a>(
     statement: Statement,
@@ -286,12 +293,14 @@ fn cannot_record(tag: &str, detail: &str, hint: &str) -> Failure {
 
 /// Returns true if a statement is only about relations and functions that were created with `gundb.share_ddl` off.
 fn is_of_local_objects(statement: Statement) -> Result<bool> {
-    let mut names = Vec::new();
-    for target in statement.targets()? {
-        match local_name(&target)? {
-            Some(name) => names.push(name),
-            None => return Ok(false),
-        }
+    let targets = statement.targets()?;
+    let names = targets.iter().filter_map(|target| local_name(target).transpose()).collect::<Result<Vec<_>>>()?;
+    let Some(first) = names.first() else { return Ok(false) };
+    if names.len() < targets.len() {
+        let detail = format!("\"{first}\" was created for this site alone, unlike another of its objects.");
+        let refusal = cannot_record(statement.tag(), &detail, "Name it in a statement of its own.");
+        // A follower passes over what it lacks in a DROP with IF EXISTS.
+        return if settings::share_ddl().is_some() && !statement.may_miss() { Err(refusal) } else { Ok(false) };
     }
     let message =
         format!("\"{}\" was created for this site alone, so the statement is not recorded", names.join("\", \""));

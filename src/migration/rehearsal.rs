@@ -7,7 +7,7 @@ use crate::catalog;
 use crate::error::{Error, Result, state};
 use crate::log::run;
 use crate::migration::role::Role;
-use crate::migration::{removal, script, status};
+use crate::migration::{account, removal, script, status};
 use crate::pg::guc::GucGuard;
 use crate::pg::parser::Statement;
 use crate::pg::subtransaction::{self, Subtransaction};
@@ -15,6 +15,7 @@ use crate::pg::{boundary, parser, partition};
 use crate::state::step::{ChangedRow, Draft, Part, Runner, ShapedTable};
 use crate::state::transaction;
 use crate::tracking::capture::write_all;
+use crate::tracking::table;
 use pgrx::pg_sys::Oid;
 use std::collections::{BTreeSet, HashSet};
 
@@ -29,6 +30,8 @@ struct Writes {
     everywhere: HashSet<Oid>,
     /// Tables among those that may have got new rows.
     inserted: HashSet<Oid>,
+    /// Tables among those that were written once a table with scopes had been read; None before that.
+    from_scopes: Option<HashSet<Oid>>,
     /// True if CREATE TABLE AS has run.
     has_filled: bool,
 }
@@ -52,15 +55,17 @@ pub fn run(part: &mut Part, lines: &[usize]) -> Result<()> {
     })?;
     let mut new = catalog::shaped_tables()?;
     new.retain(|table| !old.contains(&table.oid));
-    for (schema, _) in Role::read()?.shared_schemas()?.into_iter().filter(|_| !new.is_empty()) {
-        for refusal in catalog::track_whole_schema(schema)? {
-            boundary::warning_with_hint(refusal, "gundb.track_schema() gives the fix.")?;
-        }
+    account::share_named(&part.statements)?;
+    if !new.is_empty() {
+        track_new_tables(&old)?;
     }
     new.iter().try_for_each(|table| writes.refuse_filled(table))?;
     let mut tracked = catalog::tracked_tables()?;
     tracked.retain(|(table, _)| writes.everywhere.contains(table) || writes.once.contains(table));
     part.written = Some(tracked.iter().map(|(_, stream)| stream.clone()).collect());
+    let from_scopes =
+        tracked.iter().filter(|(table, _)| writes.from_scopes.as_ref().is_some_and(|all| all.contains(table)));
+    part.from_scopes = from_scopes.map(|(_, stream)| stream.clone()).collect();
     if tracked.is_empty() {
         transaction::take_changes();
         return Ok(());
@@ -96,6 +101,19 @@ pub fn run(part: &mut Part, lines: &[usize]) -> Result<()> {
     Ok(())
 }
 
+/// Tracks the schemas that are shared whole, except for those `old` tables that the author has made for itself.
+fn track_new_tables(old: &HashSet<Oid>) -> Result<()> {
+    let local = account::local_tables()?.into_iter().filter(|table| old.contains(table)).collect();
+    transaction::with(|t| t.step.get_or_insert_default().left_untracked = local);
+    for (schema, _) in Role::read()?.shared_schemas()? {
+        for refusal in catalog::track_whole_schema(schema)? {
+            boundary::warning_with_hint(refusal, "gundb.track_schema() gives the fix.")?;
+        }
+    }
+    transaction::with(|t| t.step.get_or_insert_default().left_untracked.clear());
+    Ok(())
+}
+
 impl Writes {
     /// Adds what the last statement has written. Returns true if that is any of the application's tables.
     fn take(&mut self) -> Result<bool> {
@@ -114,6 +132,12 @@ impl Writes {
         let written = roots(&written)?;
         let has_written = !written.is_empty();
         self.has_filled |= statement.has_filled;
+        for table in if self.from_scopes.is_none() { roots(&Vec::from_iter(statement.read))? } else { Vec::new() } {
+            if catalog::is_tracked(table)? && table::find(table)?.is_some_and(|tracked| tracked.is_divided()) {
+                self.from_scopes.get_or_insert_default();
+            }
+        }
+        self.from_scopes.iter_mut().for_each(|all| all.extend(&written));
         if statement.has_called_once {
             self.once.extend(written);
         } else {

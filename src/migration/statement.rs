@@ -89,7 +89,7 @@ impl Statements {
             track_schemas()?;
         }
         retry_late_rows()?;
-        later::raise(|stream| part.written.as_ref().is_none_or(|written| written.iter().any(|one| one == stream)))
+        later::raise(part)
     }
 
     /// PostgreSQL at most warns of a REVOKE on an object of another role, so its result is checked.

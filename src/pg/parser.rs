@@ -344,6 +344,12 @@ impl Statement {
         }
     }
 
+    /// Returns true for a DROP with IF EXISTS.
+    pub fn may_miss(self) -> bool {
+        // SAFETY: the node is read as what its tag says.
+        self.kind() == T_DropStmt && unsafe { self.node::<pg_sys::DropStmt>().missing_ok }
+    }
+
     pub(super) fn kind(self) -> pg_sys::NodeTag {
         // SAFETY: each node begins with its tag.
         unsafe { (*self.0).type_ }

@@ -1,4 +1,4 @@
-//! Tells another module of the tables that statements write, and says whether a statement has written anything.
+//! Tells another module of the tables that statements write and read, and says whether a statement has written anything.
 //!
 //! Unsafe: the executor's hook, and its plans.
 
@@ -11,10 +11,18 @@ unsafe extern "C-unwind" {
 }
 
 static mut PREVIOUS: pg_sys::ExecutorEnd_hook_type = None;
-static LISTENER: OnceLock<fn(Oid, bool)> = OnceLock::new();
+static LISTENER: OnceLock<Listener> = OnceLock::new();
 
-/// Installs the hook. `listener` also learns whether it is a plain INSERT. It must neither fail nor call PostgreSQL.
-pub fn register(listener: fn(Oid, bool)) {
+/// The functions that hear of each statement. They must neither fail nor call PostgreSQL.
+pub struct Listener {
+    /// Gets a written table, and true for a plain INSERT.
+    pub written: fn(Oid, bool),
+    /// Gets the other tables.
+    pub read: fn(&mut dyn Iterator<Item = Oid>),
+}
+
+/// Installs the hook.
+pub fn register(listener: Listener) {
     LISTENER.get_or_init(|| listener);
     // SAFETY: called from _PG_init.
     unsafe {
@@ -28,12 +36,15 @@ unsafe extern "C-unwind" fn executor_end(query: *mut pg_sys::QueryDesc) {
     // frame that has nothing to drop.
     unsafe {
         let plan = &*(*query).plannedstmt;
-        for position in cells(plan.resultRelations) {
-            if let Some((entry, listener)) = cells(plan.rtable).get(position.int_value as usize - 1).zip(LISTENER.get())
-            {
-                let entry = &*entry.ptr_value.cast::<pg_sys::RangeTblEntry>();
-                listener(entry.relid, plan.commandType == pg_sys::CmdType::CMD_INSERT && !plan.hasModifyingCTE);
+        let (results, entries) = (cells(plan.resultRelations), cells(plan.rtable));
+        let table_of = |entry: &pg_sys::ListCell| (*entry.ptr_value.cast::<pg_sys::RangeTblEntry>()).relid;
+        if let Some(Listener { written, read }) = LISTENER.get() {
+            for entry in results.iter().filter_map(|position| entries.get(position.int_value as usize - 1)) {
+                written(table_of(entry), plan.commandType == pg_sys::CmdType::CMD_INSERT && !plan.hasModifyingCTE);
             }
+            let others =
+                entries.iter().zip(1..).filter(|(_, at)| results.iter().all(|position| position.int_value != *at));
+            read(&mut others.map(|(entry, _)| table_of(entry)).filter(|table| *table != Oid::INVALID));
         }
         PREVIOUS.unwrap_or(standard_ExecutorEnd)(query);
     }

@@ -7,7 +7,7 @@ use gundb_core::{Clock, Hlc, as_text};
 use pgrx::pg_sys::Oid;
 use serde::{Deserialize, Serialize};
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::rc::Rc;
 
 /// Statements that begin under the same settings. What one of them sets lasts until the last has run.
@@ -21,6 +21,9 @@ pub struct Part {
     /// The own streams of those tables; None if they are not known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub written: Option<Vec<String>>,
+    /// Those of these streams whose tables it has written once it had read a table with scopes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub from_scopes: Vec<String>,
     /// True if its rehearsal has proved nothing.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_unproven: bool,
@@ -82,6 +85,8 @@ pub struct Segment {
 pub struct StatementActs {
     /// Tables that may have got new rows.
     pub inserted: Vec<Oid>,
+    /// Tables that it has read, besides those that it writes.
+    pub read: HashSet<Oid>,
     pub has_called_once: bool,
     /// True if it has created a table with the rows of a query.
     pub has_filled: bool,
@@ -114,6 +119,8 @@ pub struct Draft {
     pub emptied: Vec<NamedRange>,
     /// True if a partition was detached concurrently. That gives it a constraint which it does not get at followers.
     pub has_detached: bool,
+    /// The author's own tables, while it tracks the new ones of a script.
+    pub left_untracked: Vec<Oid>,
     pub segment: Option<Segment>,
     /// The objects that ended segments have changed, each with true if it existed before.
     pub shared_objects: BTreeMap<String, bool>,

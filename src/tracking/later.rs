@@ -1,5 +1,6 @@
 //! Makes a script mean the rows of its time at a follower: it passes over rows that were written after its step, and
-//! over scopes that this site may not write.
+//! over scopes that this site may not write. Where it reads scopes that this site lacks, it leaves the author's
+//! results alone.
 //!
 //! Must hold: the triggers for that exist only within the step's transaction, and no events arrive meanwhile. Rows that
 //! may have missed the script get an event that says so.
@@ -12,12 +13,13 @@ use crate::log::heads;
 use crate::pg::scan::Visibility;
 use crate::pg::{advisory, spi};
 use crate::sql_function;
-use crate::state::step::ChangedRow;
+use crate::state::step::{self, ChangedRow};
 use crate::state::{stream, transaction};
 use crate::tracking::capture::write_all;
 use crate::tracking::content::{Content, Row, is_same};
 use crate::tracking::events::Appender;
 use crate::tracking::histories::with_histories;
+use crate::tracking::links;
 use crate::tracking::pinned::Settings;
 use crate::tracking::scopes::streams::may_write;
 use crate::tracking::table::{self, Part, Tracked};
@@ -41,6 +43,8 @@ struct Guard {
     raised: BTreeSet<u32>,
     /// The rows that were passed over, each with true if it also has a write that the step had not seen.
     passed: BTreeMap<Place, bool>,
+    /// The tables that the script writes from rows of scopes, of which this site lacks some.
+    underinformed: BTreeSet<u32>,
     writable: BTreeMap<Part, bool>,
     has_skipped_insert: bool,
 }
@@ -54,17 +58,18 @@ pub fn set_moment(moment: Moment) -> Result<()> {
     lower()?;
     GUARD.with_borrow_mut(|guard| {
         guard.moment = Some(Rc::new(moment));
+        guard.underinformed.clear();
         guard.examined.retain(|_, has_later| *has_later);
     });
     Ok(())
 }
 
-/// Creates the triggers, before a statement that may write rows. Tables with scopes get them if `is_written` holds of
-/// their own stream.
-pub fn raise(is_written: impl Fn(&str) -> bool) -> Result<()> {
+/// Creates the triggers, before a statement of a script that may write rows.
+pub fn raise(script: &step::Part) -> Result<()> {
     let Some(moment) = GUARD.with_borrow(|guard| guard.moment.clone()) else { return Ok(()) };
     let mut tables = if catalog::keeps_losses()? { catalog::tracked_tables()? } else { Vec::new() };
     tables.sort_by_key(|(table, _)| table.to_u32());
+    let lacks_scopes = !script.from_scopes.is_empty() && spi::as_owner(links::lacks_scopes)?;
     let mut found = Vec::new();
     for (table, stream) in tables {
         let known = GUARD.with_borrow(|guard| guard.examined.get(&table.to_u32()).copied());
@@ -74,17 +79,20 @@ pub fn raise(is_written: impl Fn(&str) -> bool) -> Result<()> {
         let Some(tracked) = table::find(table)? else { continue };
         let has_later = known.map_or_else(|| has_later_events(&tracked, &moment), Ok)?;
         GUARD.with_borrow_mut(|guard| guard.examined.insert(table.to_u32(), has_later));
-        found.push((tracked, has_later, is_written(&stream)));
+        let is_underinformed = lacks_scopes && script.from_scopes.contains(&stream);
+        GUARD.with_borrow_mut(|guard| guard.underinformed.extend(is_underinformed.then_some(table.to_u32())));
+        let is_written = script.written.as_ref().is_none_or(|written| written.contains(&stream));
+        found.push((tracked, has_later || is_underinformed, is_written));
     }
     let is_doubtful = is_late() || moment.is_unproven;
-    for (tracked, has_later, is_written) in found {
-        let is_needed = has_later || is_written && (is_doubtful || tracked.is_divided());
+    for (tracked, is_guarded, is_written) in found {
+        let is_needed = is_guarded || is_written && (is_doubtful || tracked.is_divided());
         if is_needed && GUARD.with_borrow_mut(|guard| guard.raised.insert(tracked.table.to_u32())) {
             spi::as_table_owner(tracked.table, || catalog::set_pass_over(tracked.table, true))?;
         }
     }
     transaction::watch_changes();
-    transaction::with(|t| t.step.get_or_insert_default().doubts_inserts |= is_doubtful);
+    transaction::with(|t| t.step.get_or_insert_default().doubts_inserts |= is_doubtful || lacks_scopes);
     Ok(())
 }
 
@@ -224,7 +232,9 @@ unsafe fn passes_over(trigger: &pg_sys::TriggerData, moment: &Moment) -> Result<
     if !is_writable(&part)? {
         return Ok(true);
     }
-    if !(is_late() || moment.is_unproven) || stream::table_by_name(part.stream_name())?.is_none() {
+    let is_underinformed =
+        is_change && GUARD.with_borrow(|guard| guard.underinformed.contains(&tracked.table.to_u32()));
+    if !(is_late() || moment.is_unproven || is_underinformed) || stream::table_by_name(part.stream_name())?.is_none() {
         return Ok(false);
     }
     let changes = with_histories(&part, Visibility::Latest, |histories| histories.changes(&key))?;
@@ -233,6 +243,10 @@ unsafe fn passes_over(trigger: &pg_sys::TriggerData, moment: &Moment) -> Result<
     let is_judged = is_late() && moment.has_judged(&changes, stream);
     let has_unseen = match moment.passes_over(&changes, stream) {
         Some(has_unseen) => has_unseen,
+        // The author has decided on this row, with all scopes before it.
+        None if is_underinformed && moment.has_judged(&changes, stream) => return Ok(true),
+        // A row of this site's scopes is mostly computed from that scope alone, but nothing is deleted on that guess.
+        None if is_underinformed && (!tracked.is_divided() || event == pg_sys::TRIGGER_EVENT_DELETE) => true,
         None if moment.has_changed(&changes) => return Ok(moment.is_unproven || is_judged),
         None if is_judged => true,
         None => return Ok(false),

@@ -12,6 +12,13 @@ pub fn is_sent_to_nobody(stream: &str) -> Result<bool> {
     all().map(|links| !links.is_empty() && !links.iter().any(|link| link.sends(stream)))
 }
 
+/// Returns true if another site has a scope that no link of this site brings.
+pub fn lacks_scopes() -> Result<bool> {
+    let links = all()?;
+    let mut scopes = catalog::known_streams()?.into_iter().filter(|name| catalog::group_of(name).is_some());
+    Ok(scopes.any(|scope| !links.iter().any(|link| link.brings(&scope))))
+}
+
 /// Returns no links if they cannot be read now.
 pub fn all() -> Result<Vec<catalog::LinkFilters>> {
     let is_readable = catalog::keeps_contacts()? && monitoring::why_unreadable(catalog::PEERS.tables)?.is_none();

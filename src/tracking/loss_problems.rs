@@ -100,11 +100,11 @@ fn problem(tracked: &Tracked, Losses { loss, rows: count, .. }: &Losses) -> Resu
                     format!("Step {step} has changed {rows} of {label} that another site wrote meanwhile.")
                 }
                 Doubt::PassedOver => format!(
-                    "Step {step} ran late at a follower, and left out {rows} of {label} that may need it, because of later writes."
+                    "Step {step} ran late at a follower, and left out {rows} of {label} that may need it, because of later writes or of scopes that it lacks."
                 ),
                 Doubt::Inserted => {
                     format!(
-                        "Step {step} has inserted {rows} into {label} at a follower, perhaps twice, or for later writes."
+                        "Step {step} has inserted {rows} into {label} at a follower, perhaps twice, or for later writes, or for lack of scopes."
                     )
                 }
                 Doubt::Numbered => format!(

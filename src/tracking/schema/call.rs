@@ -71,7 +71,10 @@ sql_function! {
 
 fn track_schema(arguments: &Arguments) -> Result<Vec<Attempt>> {
     let Arguments { schema, mut dry_run, .. } = *arguments;
-    let tables = catalog::tables_of_schema(schema)?;
+    let mut tables = catalog::tables_of_schema(schema)?;
+    transaction::with(|t| {
+        t.step.iter().for_each(|step| tables.retain(|table| !step.left_untracked.contains(&table.oid)))
+    });
     arguments.refuse_unknown_tables(&tables)?;
     await_histories(tables.iter().filter(|table| arguments.concerns(table)))?;
     if !dry_run {

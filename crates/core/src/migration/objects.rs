@@ -100,6 +100,19 @@ pub fn unrecorded(known: &Objects, actual: &Objects) -> Vec<String> {
     changed(known, actual).filter(counts).map(|name| shown(name)).collect()
 }
 
+/// Returns true if an object's own name, without its schema or arguments, is a word of some statements.
+pub fn is_named_in(object: &str, statements: &[String]) -> bool {
+    let qualified = object.rsplit(PART).next().and_then(|own| own.split('(').next()).unwrap_or(object);
+    let name = qualified.rsplit('.').next().unwrap_or(qualified).trim_matches('"').to_lowercase();
+    let is_apart = |neighbour: Option<char>| neighbour.is_none_or(|one| !one.is_alphanumeric() && one != '_');
+    statements.iter().map(|statement| statement.to_lowercase()).any(|text| {
+        text.match_indices(&name).any(|(at, _)| {
+            let (before, rest) = text.split_at(at);
+            is_apart(before.chars().next_back()) && is_apart(rest.chars().nth(name.chars().count()))
+        })
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -132,6 +145,20 @@ mod tests {
             ]
         );
         assert_eq!(of(&[("f", "", "15:a")], &[]), ["t is missing or invalid"]);
+    }
+
+    #[test]
+    fn script_names_an_object_by_a_whole_word() {
+        let script =
+            ["CREATE INDEX IF NOT EXISTS By_Phone ON patient (phone); DROP VIEW \"Old list\"; SELECT f()".to_owned()];
+        for named in
+            ["table public.patient\tindex public.by_phone", "view public.\"Old list\"", "function app.f(app.t)"]
+        {
+            assert!(is_named_in(named, &script), "{named}");
+        }
+        for other in ["table public.patient\tindex public.by", "table public.pat", "function public.g(public.phone)"] {
+            assert!(!is_named_in(other, &script), "{other}");
+        }
     }
 
     #[test]

@@ -159,8 +159,8 @@ impl<'c, C: Causality> History<'c, C> {
     }
 
     /// Returns, as overlaps, the doubts of steps, and the updates that are concurrent with a step's change.
-    /// Such an update is none if the step has changed the row again after it. Times, and columns of which `is_quiet`
-    /// holds, do not count.
+    /// Such an update is none if the step's last change of the row has seen it, since that is the one that shows.
+    /// Times, and columns of which `is_quiet` holds, do not count.
     pub fn beside_steps(&self, is_quiet: impl Fn(&str) -> bool) -> Vec<(RowConflict<'_>, Loss)> {
         if self.changes.iter().all(|change| change.step.is_none()) {
             return Vec::new();
@@ -181,9 +181,8 @@ impl<'c, C: Causality> History<'c, C> {
         let is_gone = fold.lives.is_empty();
         let mut found = Vec::new();
         for step in steps.iter().filter(|step| !is_gone || step.action == Action::Delete) {
-            let is_missed = |write: &&&Change| {
-                !knew(write, step) && !steps.iter().any(|again| again.step == step.step && knew(again, write))
-            };
+            let last = steps.iter().rfind(|again| again.step == step.step).unwrap_or(step);
+            let is_missed = |write: &&&Change| !knew(write, step) && !knew(last, write);
             found.extend(
                 writes.iter().filter(is_missed).map(|write| RowConflict::of_whole(ConflictKind::Overlap, step, write)),
             );

@@ -90,3 +90,24 @@ fn write_that_is_concurrent_with_a_step_is_a_loss_unless_it_is_quiet() {
         assert_eq!(losses, vec![Loss::OfStep(1, Doubt::Concurrent); wanted], "{written} {has_seen_step}");
     }
 }
+
+#[test]
+fn write_is_a_loss_if_only_an_overwritten_conversion_has_seen_it() {
+    let mut network = with_a_row();
+    let convert = |network: &mut Network, site, total| {
+        network.append(site, network.new_id(), UPDATED, json!({"total": total}), json!({STEP: 1}));
+    };
+    network.write(TOKYO, UPDATED, json!({"price": 2}));
+    network.write(LIMA, UPDATED, json!({"amount": 3}));
+    convert(&mut network, PARIS, 1);
+    for (follower, total, missed) in [(TOKYO, 2, "amount"), (LIMA, 3, "price")] {
+        network.send(PARIS, follower);
+        convert(&mut network, follower, total);
+        let history = network.history();
+        let losses = history.beside_steps(|_| false);
+        assert!(!losses.is_empty() && losses.iter().all(|(one, _)| one.other.write().unwrap().values[0].0 == missed));
+    }
+    network.meet();
+    convert(&mut network, LIMA, 6);
+    assert!(network.history().beside_steps(|_| false).is_empty());
+}

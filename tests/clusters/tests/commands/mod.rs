@@ -12,6 +12,7 @@ mod following;
 mod gaining;
 mod kept;
 mod moves;
+mod partial_followers;
 mod postgres;
 mod read_copies;
 mod retention;

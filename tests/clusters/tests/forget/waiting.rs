@@ -39,9 +39,9 @@ async fn order_is_not_destroyed_while_a_bundle_with_its_key_waits() {
     until_says(&hub, HEALTH, "events that may have the content have arrived, and are pending").await;
     hub.run("SELECT gundb.acknowledge()").await;
     assert!(hub.value(STATE).await.starts_with("hidden"));
-    hub.run("UPDATE gundb.inbox SET bundle = 'damaged' || bundle; SELECT gundb.acknowledge()").await;
+    hub.run("BEGIN; UPDATE gundb.inbox SET bundle = 'damaged' || bundle").await;
     assert!(hub.value(STATE).await.starts_with("hidden"));
-    hub.run("UPDATE gundb.inbox SET bundle = substr(bundle, 8)").await;
+    hub.run("ROLLBACK").await;
     bring(&hub, &bundles[1]).await;
     until_says(&hub, STATE, "destroyed").await;
     assert_eq!(hub.number("SELECT count(*) FROM s WHERE key = 'ann'").await, 0);

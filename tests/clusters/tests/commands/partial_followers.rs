@@ -1,0 +1,61 @@
+//! Followers that lack some of what the author has: scopes, and its local objects.
+
+use super::scopes::{Firm, SCOPES, cut, heal};
+use crate::scripted::until;
+use crate::trust::until_says;
+
+const CODES: &str = r#"SELECT concat('[', string_agg(DISTINCT code, ' '), ']') FROM gundb.problem WHERE "check" IN ('tables', 'conflicts')"#;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn script_that_reads_scopes_does_not_judge_all_rows_by_those_of_one_shop() {
+    let firm =
+        Firm::new(&format!("ALTER TABLE sale ADD product int; INSERT INTO product VALUES (1), (2), (3); {SCOPES}"))
+            .await;
+    let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
+    hub.run("UPDATE sale SET product = CASE id WHEN 'n' THEN 1 ELSE 2 END").await;
+    let products = "SELECT concat('[', string_agg(id::text, ' ' ORDER BY id), ']') FROM product";
+    let weed = "SET ROLE app; SELECT gundb.migrate('DELETE FROM product p WHERE NOT EXISTS (SELECT FROM sale WHERE product = p.id)'); RESET ROLE";
+    let until_done = async |step: u32| {
+        until(hub, &format!("SELECT count(*) = 2 FROM gundb.schema_status WHERE state = 'done' AND step = {step}"))
+            .await;
+    };
+    hub.run(weed).await;
+    until_done(1).await;
+    assert_eq!(
+        [hub.value(products).await, north.value(products).await, hub.value(CODES).await],
+        ["[1 2]", "[1 2]", "[]"]
+    );
+    // The shop cannot tell whether a product that the hub has not seen is in use.
+    cut(&north).await;
+    north.run("INSERT INTO product VALUES (-1)").await;
+    hub.run(weed).await;
+    heal(&north).await;
+    until_done(2).await;
+    until_says(hub, CODES, "[step_missed_write]").await;
+    assert_eq!(hub.value(products).await, "[-1 1 2]");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn local_objects_of_the_author_stay_out_of_dumps_and_scripts_until_a_script_names_them() {
+    let firm = Firm::new(SCOPES).await;
+    let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
+    until(hub, "SELECT count(*) = 1 FROM gundb.schema_note WHERE name = 'objects'").await;
+    let objects = "SELECT concat(to_regclass('by_total'), to_regclass('totals'), to_regproc('one'), '.')";
+    hub.run(
+        "SET ROLE app; SET gundb.share_ddl = off; CREATE INDEX by_total ON sale (total); CREATE VIEW totals AS SELECT total FROM sale;
+         CREATE FUNCTION one() RETURNS int RETURN 1; SET gundb.share_ddl = on; RESET ROLE",
+    )
+    .await;
+    assert_eq!(firm.shop("south", "south").await.value(objects).await, ".");
+    hub.run("SET ROLE app").await;
+    assert_eq!(hub.refusal("GRANT SELECT ON totals, sale TO PUBLIC").await, "0A000");
+    hub.run("SET gundb.share_ddl = off; CREATE TABLE payroll (id int PRIMARY KEY); SET gundb.share_ddl = on").await;
+    hub.run("SELECT gundb.migrate('CREATE TABLE room (id int PRIMARY KEY, shop text); CREATE INDEX IF NOT EXISTS by_total ON sale (total)')").await;
+    until_says(&north, objects, "by_total.").await;
+    assert_eq!(
+        hub.number("SELECT count(*) FROM gundb.tracked_table WHERE \"table\"::text IN ('payroll', 'room')").await,
+        1
+    );
+    hub.run("DROP INDEX by_total").await;
+    until(&north, "SELECT to_regclass('by_total') IS NULL").await;
+}
