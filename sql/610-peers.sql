@@ -303,7 +303,7 @@ CREATE FUNCTION gundb.announce_promotion(lossless boolean DEFAULT NULL) RETURNS 
 COMMENT ON FUNCTION gundb.announce_promotion(boolean) IS
     'Says, at a standby that is promoted within ten minutes, that its primary will never write again. All databases of '
     'the server then go on as their sites without asking peers. lossless: the standby has all commits, so no keys are '
-    'skipped, and rights of a bcounter stay. NULL means: if the primary has shut down cleanly within five minutes, and '
+    'skipped, and rights of a bcounter stay. NULL means: if the primary has shut down cleanly within a minute, and '
     'has streamed its last record here. Returns that result. Error 55000 at a primary; needs the right to call '
     'pg_promote().';
 

@@ -109,11 +109,12 @@ pub fn address() -> Option<String> {
 }
 
 /// Returns the replication slots of which one must have this site's events before they are sent. The list is empty for
-/// `none`, and None if the setting is.
+/// `none`, and None if the setting is empty.
 pub fn standby_slots() -> Option<Vec<CString>> {
     let text = STANDBY_SLOTS.get()?.to_string_lossy().to_lowercase();
-    let names = text.split(',').map(str::trim).filter(|name| !["", "none"].contains(name));
-    (!text.trim().is_empty()).then(|| names.filter_map(|name| CString::new(name).ok()).collect())
+    let names = Vec::from_iter(text.split(',').map(str::trim).filter(|name| !name.is_empty()));
+    let slots = names.iter().filter(|name| **name != "none").filter_map(|name| CString::new(*name).ok());
+    (!names.is_empty()).then(|| slots.collect())
 }
 
 /// Calls `f` with the JSON object that is added to the events of tracked tables, if one is set.

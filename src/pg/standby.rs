@@ -4,7 +4,7 @@
 
 use crate::error::Result;
 use crate::pg::boundary::{check_interrupts, try_pg};
-use crate::pg::wal::Lsn;
+use crate::pg::wal::{self, Lsn};
 use core::ffi::c_char;
 use pgrx::pg_sys::{self, XLogReaderState};
 use std::ffi::CStr;
@@ -27,6 +27,9 @@ unsafe extern "C-unwind" {
         buffer: *mut c_char,
     ) -> i32;
     fn wal_segment_open(reader: *mut XLogReaderState, segment: pg_sys::XLogSegNo, timeline: *mut pg_sys::TimeLineID);
+    fn XLogBeginInsert();
+    fn XLogRegisterData(data: *mut c_char, length: u32);
+    fn XLogInsert(manager: u8, kind: u8) -> Lsn;
     fn wal_segment_close(reader: *mut XLogReaderState);
 }
 
@@ -37,11 +40,29 @@ pub fn replayed() -> (Lsn, u32) {
     (unsafe { pg_sys::GetXLogReplayRecPtr(&raw mut timeline) }, timeline)
 }
 
+/// Returns the end of what this server has received by streaming, also after its promotion; 0 if nothing.
+pub fn streamed() -> Lsn {
+    // SAFETY: reads shared memory under its own lock.
+    unsafe { pg_sys::GetWalRcvFlushRecPtr(core::ptr::null_mut(), core::ptr::null_mut()) }
+}
+
+/// Writes an empty record, when a primary has started. The checkpoint that ends a crash recovery looks like that of a
+/// shutdown, and must not stay the last record.
+pub fn mark_start() -> Result<()> {
+    let mut nothing = 0;
+    // SAFETY: not in recovery. The data outlives the insert.
+    try_pg(|| unsafe {
+        XLogBeginInsert();
+        XLogRegisterData(&raw mut nothing, 1);
+        XLogInsert(pg_sys::RmgrIds::RM_XLOG_ID as u8, pg_sys::XLOG_NOOP as u8);
+    })?;
+    wal::flush().map(drop)
+}
+
 /// Returns the time in seconds since 1970 at which the primary has shut down, if that is the last that this standby has
 /// got from it by streaming.
 pub fn shutdown_of_primary() -> Result<Option<i64>> {
-    // SAFETY: as above.
-    let received = unsafe { pg_sys::GetWalRcvFlushRecPtr(core::ptr::null_mut(), core::ptr::null_mut()) };
+    let received = streamed();
     let begun = Instant::now();
     while replayed().0 < received && begun.elapsed() < REPLAY_WITHIN {
         std::thread::sleep(Duration::from_millis(10));
@@ -87,16 +108,18 @@ pub fn shutdown_of_primary() -> Result<Option<i64>> {
     }
 }
 
-/// A physical replication slot.
-pub struct Slot {
-    /// The end of what its standby has on its disk.
-    pub confirmed: Lsn,
-    pub is_connected: bool,
+/// The state of a physical replication slot.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Slot {
+    /// No standby uses it now. A base backup or an archive may.
+    Unused,
+    /// Its standby has the log up to this position on its disk.
+    Confirmed(Lsn),
 }
 
-/// Returns the physical slot of this name.
+/// Returns the physical slot of this name. The slot's own position proves nothing: a new slot has one at once.
 pub fn slot(name: &CStr) -> Option<Slot> {
-    // SAFETY: slots stay mapped, and exist unless their number is 0. Both fields are aligned words.
+    // SAFETY: slots and senders stay mapped, and exist unless their number is 0. The fields are aligned words.
     unsafe {
         if pg_sys::max_replication_slots == 0 {
             return None;
@@ -105,7 +128,16 @@ pub fn slot(name: &CStr) -> Option<Slot> {
         if slot.is_null() || (*slot).data.database != pg_sys::Oid::INVALID {
             return None;
         }
-        let confirmed = (&raw const (*slot).data.restart_lsn).read_volatile();
-        Some(Slot { confirmed, is_connected: (&raw const (*slot).active_pid).read_volatile() != 0 })
+        let pid = (&raw const (*slot).active_pid).read_volatile();
+        let senders = (&raw const (*pg_sys::WalSndCtl).walsnds).cast::<pg_sys::WalSnd>();
+        for sender in (0..pg_sys::max_wal_senders as usize).map(|number| senders.add(number)) {
+            let has_slot = || pid != 0 && (&raw const (*sender).pid).read_volatile() == pid;
+            // Only a standby replays. The last look shows that both positions are of the same process.
+            if has_slot() && (&raw const (*sender).apply).read_volatile() != 0 {
+                let flushed = (&raw const (*sender).flush).read_volatile();
+                return Some(if has_slot() { Slot::Confirmed(flushed) } else { Slot::Unused });
+            }
+        }
+        Some(Slot::Unused)
     }
 }

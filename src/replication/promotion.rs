@@ -12,7 +12,7 @@ use crate::state::promotion;
 use gundb_core::copy_detection::Promotion;
 
 /// Maximum age of the primary's shutdown. After an older one it may have run again, without reaching this standby.
-const SHUTDOWN_AGE_MAX_S: u64 = 300;
+const SHUTDOWN_AGE_MAX_S: u64 = 60;
 
 sql_function! {
     /// `announce_promotion(lossless)`

@@ -7,7 +7,7 @@
 use crate::catalog;
 use crate::error::{Error, Failure, Result, state};
 use crate::log::run;
-use crate::pg::standby;
+use crate::pg::standby::{self, Slot};
 use crate::pg::wal::{self, Lsn};
 use crate::settings;
 use crate::state::shared;
@@ -39,12 +39,12 @@ pub fn are_named() -> bool {
     settings::standby_slots().is_some_and(|slots| !slots.is_empty()) && !wal::is_in_recovery()
 }
 
-fn slots() -> Vec<standby::Slot> {
+fn slots() -> Vec<Slot> {
     settings::standby_slots().iter().flatten().filter_map(|name| standby::slot(name)).collect()
 }
 
 fn is_confirmed(position: Lsn) -> bool {
-    !are_named() || slots().iter().any(|slot| slot.confirmed >= position)
+    !are_named() || slots().iter().any(|slot| matches!(slot, Slot::Confirmed(end) if *end >= position))
 }
 
 /// Returns the own events that may leave. Those that are `wanted` are in the active snapshot, which shows `own`.
@@ -85,6 +85,20 @@ pub fn wait(limit: Duration) -> Result<()> {
     wal::wait_until(|| is_confirmed(position), limit).map(drop)
 }
 
+/// Raises an error if no standby would learn that a site has been admitted. That site drops the password of its code at
+/// once, and a promoted standby would know no other.
+pub fn refuse_admission() -> Result<()> {
+    if !are_named() || slots().iter().any(|slot| *slot != Slot::Unused) {
+        return Ok(());
+    }
+    Err(Error::new(
+        state::OBJECT_IN_USE,
+        "cannot admit a new site while no standby of gundb.standby_slots is connected",
+    )
+    .hint("The site tries again by itself.")
+    .into())
+}
+
 /// Returns the error for a bundle that would lack own events.
 pub fn refusal() -> Failure {
     Error::new(state::OBJECT_IN_USE, "cannot send events before a standby has them")
@@ -110,7 +124,9 @@ fn waiting() -> Result<Option<Problem>> {
     let why = match waited_ms {
         _ if !are_named() => return Ok(None),
         _ if slots.is_empty() => "gundb.standby_slots names no physical replication slot of this server".to_owned(),
-        _ if slots.iter().all(|slot| !slot.is_connected) => "no standby of gundb.standby_slots is connected".to_owned(),
+        _ if slots.iter().all(|slot| *slot == Slot::Unused) => {
+            "no standby of gundb.standby_slots is connected".to_owned()
+        }
         Some(ms) if ms > LAG_MAX_MS => format!("the standbys of gundb.standby_slots are {} s behind", ms / 1_000),
         _ => return Ok(None),
     };

@@ -11,8 +11,9 @@ use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, as_owner};
 use crate::replication::keyring;
 use crate::replication::{durability, incoming, lanes, standby_slots};
-use crate::state::shared;
+use crate::state::{shared, transaction};
 use gundb_core::apply::Verdict;
+use gundb_core::forget::is_shortened;
 use gundb_core::page::LaneKey;
 use gundb_core::retention::{Cuts, Hole, RetainedLog, Window, is_tracked};
 use gundb_core::sync::filter::Filter;
@@ -126,7 +127,14 @@ impl Database {
         snapshot.own = Some((scope.own, released.clone()));
         let scope = ReplicationSet { blocked, ..scope.clone() };
         let mut page = read(&snapshot, &Query::Next { after: after.clone(), scope, bytes_max: *bytes_max })?;
-        if let Page::Transactions { transactions, held_back, unreleased, .. } = &mut page {
+        if let Page::Transactions { transactions, more, held_back, unreleased, .. } = &mut page {
+            // The order that has shortened an event may be among those that wait.
+            let is_early =
+                |event: &Event| is_shortened(event) && waiting.iter().any(|head| head.stream == event.dot.stream);
+            if let Some(first) = transactions.iter().position(|transaction| transaction.events.iter().any(is_early)) {
+                transactions.truncate(first);
+                *more = false;
+            }
             *held_back = true;
             *unreleased = waiting.iter().map(|head| head.seq - released.get(head.site, head.stream, head.lane)).sum();
             if transactions.is_empty() && self.reader == Reader::Session {
@@ -233,7 +241,12 @@ impl Store for Database {
         if !catalog::keeps_keys()? {
             return Ok(Ok(Admitted::default()));
         }
+        let has_appended = || transaction::with(|t| t.xact.is_some());
+        let had_appended = has_appended();
         let admitted = keyring::decide(|keys| gundb_trust::admit(keys, visitor))?;
+        if !had_appended && has_appended() && admitted.as_ref().is_ok_and(|admitted| admitted.terms.is_some()) {
+            standby_slots::refuse_admission()?;
+        }
         if let Err(Denial { kind: DenialKind::OtherKey(site, key), .. }) = admitted {
             shared::database()?.report_refused_key(site, key);
         }

@@ -96,7 +96,7 @@ fn promotion_from(recorded: &Recorded) -> Option<Promotion> {
 }
 
 /// Returns the place of this primary as if lossless promotions had not moved it: with the timeline and the directory
-/// that it had before them.
+/// that it had before them. A base backup that was started without a new timeline gets one that is made up.
 pub fn before_promotions() -> Result<Location> {
     let now = here();
     let Some(recorded) = (if catalog::has_place()? { catalog::recorded_place()? } else { None }) else {
@@ -109,7 +109,15 @@ pub fn before_promotions() -> Result<Location> {
     }
     let directory =
         if is_continued || place.directory == now.directory { first.directory.clone() } else { now.directory.clone() };
-    Ok(Location { timeline: first.timeline, directory, ..now })
+    let is_restored = !is_continued && Location::change_to(Some(place), &now) == Change::Clear && is_from_base_backup();
+    let timeline = if is_restored { now.made_up_timeline() } else { first.timeline };
+    Ok(Location { timeline, directory, ..now })
+}
+
+/// Returns true if this data directory, or the one that it was copied from, began as a base backup.
+fn is_from_base_backup() -> bool {
+    // Each process of the server runs in the data directory.
+    Path::new("backup_label.old").exists()
 }
 
 /// Returns whether this database had a run before the current one. If it had, but no place is recorded, it was loaded

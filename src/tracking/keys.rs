@@ -2,13 +2,14 @@
 //! to interleaved keys by its increment. [`gundb_core::tracked::key_blocks`] decides.
 //!
 //! Must hold: a gift and the bounds that exclude it commit together. A sequence that no other site shares is not
-//! touched.
+//! touched, except to skip after a restore.
 
 use crate::catalog::{self, Sequence};
 use crate::error::Result;
 use crate::log::run;
 use crate::pg::{advisory, random, spi};
 use crate::tracking::ledger::{Keys, ledger_of};
+use crate::tracking::links;
 use crate::tracking::table::{self, Tracked};
 use gundb_core::SiteId;
 use gundb_core::tracked::key_blocks::{Block, Entry, Situation};
@@ -181,11 +182,18 @@ pub fn release(tracked: &Tracked) -> Result<()> {
     .map(drop)
 }
 
+/// Returns true if a table's changes go to a peer. Even one without the table, such as a device, returns them after a
+/// restore.
+fn are_changes_sent(tracked: &Tracked) -> Result<bool> {
+    let links = spi::as_owner(links::all)?;
+    Ok(links.iter().any(|link| tracked.is_divided() || link.sends(&tracked.stream)))
+}
+
 /// Returns whether a table has a sequence whose keys other sites may have got from this one.
 pub fn are_shared(tracked: &Tracked) -> Result<bool> {
     let (site, mut are_shared) = (run::site()?, false);
     for sequence in catalog::sequences_of(tracked.table)? {
-        are_shared |= Keys::of(sequence)?.ledger.is_shared(site);
+        are_shared |= Keys::of(sequence)?.ledger.is_shared(site) || are_changes_sent(tracked)?;
     }
     Ok(are_shared)
 }
@@ -196,7 +204,7 @@ pub fn skip_ahead(tracked: &Tracked, done: &mut Vec<Oid>) -> Result<()> {
     for_each(tracked, |Keys { sequence, ledger, .. }| {
         let (position, in_block) = (sequence.position()?, ledger.block_keys() / 100);
         let least = sequence.stride.map_or(in_block, |stride| stride.skip(position, in_block));
-        if ledger.is_shared(run::site()?) && !done.contains(&sequence.oid) {
+        if (ledger.is_shared(run::site()?) || are_changes_sent(tracked)?) && !done.contains(&sequence.oid) {
             skip(sequence, least)?;
             done.push(sequence.oid);
         }

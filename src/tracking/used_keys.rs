@@ -34,6 +34,9 @@ thread_local! {
 /// Makes the shared sequences skip ahead, unless they have in this place. Returns false if a lock has lasted longer
 /// than `patience`.
 pub fn skip_keys(patience: LockTimeout) -> Result<bool> {
+    if catalog::tracked_tables()?.is_empty() {
+        return Ok(true);
+    }
     let (database, running) = run::open()?;
     if matches!(patience, LockTimeout::Session) {
         advisory::lock_name("gundb keys", "")?;

@@ -168,6 +168,7 @@ fn run() -> Result<()> {
         shared.set_latch(pg_sys::MyLatch);
         pg_sys::on_shmem_exit(Some(leave), Datum::null());
     }
+    crate::pg::standby::mark_start()?;
     let mut workers = Workers { unseen: databases()?, ..Workers::default() };
     loop {
         shared::wanted().into_iter().for_each(|database| workers.add(database));

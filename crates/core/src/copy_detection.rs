@@ -5,6 +5,7 @@
 //! production for good. So a database that finds itself elsewhere ([`Location::change_to`]) asks its peers whether
 //! another run of its site has an open session with them, and [`decide`] draws the conclusion from their answers.
 
+use crate::chain::hash;
 use crate::id::SiteId;
 use std::time::Duration;
 use uuid::Uuid;
@@ -52,6 +53,13 @@ pub enum Change {
 }
 
 impl Location {
+    /// Returns a timeline for a copy that has kept that of its original. It is of this directory alone, and greater
+    /// than any real one.
+    pub fn made_up_timeline(&self) -> u32 {
+        let [a, b, c, d, ..] = hash(&[self.directory.as_deref().unwrap_or_default().as_bytes()]);
+        u32::from_be_bytes([a, b, c, d]) >> 2 | 1 << 30
+    }
+
     /// Compares the place that was recorded, if any was, with the present one.
     pub fn change_to(recorded: Option<&Location>, now: &Location) -> Change {
         let Some(before) = recorded else { return Change::Clear };

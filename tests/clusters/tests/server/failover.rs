@@ -126,8 +126,7 @@ async fn announced_switchovers_skip_nothing_and_keep_rights() {
 #[tokio::test(flavor = "multi_thread")]
 async fn any_other_promotion_skips_once() {
     let mut firm = Firm::new(&Postgres::fifteen()).await;
-    let range =
-        firm.hub.number("SELECT max_value - min_value FROM pg_sequences WHERE sequencename = 'receipt_no'").await;
+    const RANGE: i64 = 1_000_000;
     // Nobody answers, so the promoted server stays unsure unless it is told.
     firm.hub.run("SELECT gundb.add_peer('office', 'postgres://office@%2Fnowhere/office')").await;
     for announcement in [Some(""), None] {
@@ -145,9 +144,71 @@ async fn any_other_promotion_skips_once() {
             firm.hub.run(&format!("{BILL}; SELECT gundb.take_over()")).await;
         }
         let skipped = firm.hub.number("SELECT nextval('receipt_no')").await - before;
-        assert!((range / 100..=range / 50 + 100).contains(&skipped), "{skipped} of {range}");
+        assert!((RANGE / 100..=RANGE / 50 + 100).contains(&skipped), "{skipped}");
         assert_eq!(firm.hub.number("SELECT gundb.remaining(stock) FROM counter").await, 0);
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn neither_a_recovered_primary_nor_a_switchover_that_was_called_off_is_lossless() {
+    let mut firm = Firm::new(&Postgres::fifteen()).await;
+    let standby = firm.standby("standby").await;
+    let at_standby = standby.connect("hub").await;
+    for (stop, is_lossless) in [(Stop::Immediate, "f"), (Stop::Fast, "t")] {
+        firm.primary.stop(stop);
+        assert_eq!(at_standby.value("SELECT gundb.announce_promotion()").await, is_lossless);
+        firm.primary.launch();
+        firm.hub = firm.primary.connect("hub").await;
+        comes_to(&firm.hub, "SELECT worker FROM gundb.status()", "t").await;
+        firm.until_replayed().await;
+        if is_lossless == "f" {
+            assert_eq!(at_standby.value("SELECT gundb.announce_promotion()").await, "f");
+        }
+    }
+    firm.promote(standby, Stop::Immediate, None).await;
+    assert_eq!(firm.hub.number("SELECT gundb.remaining(stock) FROM counter").await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn base_backup_has_no_rights_and_skips_the_keys_that_a_device_has() {
+    let server = Cluster::start(&Postgres::fifteen(), &[]);
+    let (hub, device) = (site(&server, "hub").await, tempfile::tempdir().unwrap());
+    hub.run(&format!("{TABLES}; INSERT INTO counter VALUES (1, 0, 0, gundb.add('{{}}'::gundb.bcounter, 8))")).await;
+    hub.run("SELECT gundb.track_schema(skip => '{receipt_no}')").await;
+    let code = hub
+        .value(&format!(
+            "SELECT gundb.invite('till', '{}')",
+            url(server.home(), "postgres", "hub").replace("postgres@", "")
+        ))
+        .await;
+    assert!(daemon::output(device.path().join("till").to_str().unwrap(), &["join", &code]).status.success());
+    let backup = server.base_backup(&[]);
+    server.stop(Stop::Immediate);
+    for _ in 0..2 {
+        backup.launch();
+        let hub = backup.connect("hub").await;
+        assert_eq!(hub.number("SELECT gundb.remaining(stock) FROM counter").await, 0);
+        comes_to(
+            &hub,
+            "SELECT coalesce(last_value > 1000, false) FROM pg_sequences WHERE sequencename = 'invoice_id_seq'",
+            "t",
+        )
+        .await;
+        backup.stop(Stop::Fast);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn new_site_is_admitted_only_beside_a_standby() {
+    let firm = Firm::new(&Postgres::fifteen()).await;
+    firm.set_slots("standby").await;
+    let address = url(firm.primary.home(), "postgres", "hub").replace("postgres@", "");
+    let code = firm.hub.value(&format!("SELECT gundb.invite('south', '{address}')")).await;
+    let south = firm.shops.database("south").await;
+    south.run(&format!("SELECT gundb.join('{code}')")).await;
+    comes_to(&south, "SELECT count(*) FROM gundb.peer_status WHERE last_error ~ 'cannot admit'", "1").await;
+    let _standby = firm.standby("standby").await;
+    sync(&south).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -180,6 +241,8 @@ async fn no_shop_gets_what_the_standby_lacks() {
     let has_number =
         format!("SELECT count(*) > 0 FROM gundb.definition WHERE site = gundb.site_id() AND data::text ~ '{east_id}'");
     comes_to(&firm.hub, &has_number, "t").await;
+    // A slot that is made anew has a position at once, which no standby holds.
+    firm.hub.run("CHECKPOINT; SELECT pg_create_physical_replication_slot('other', true)").await;
     // Shops go on hearing of each other, and nobody says that everything was exchanged.
     firm.shop.run(SELL).await;
     comes_to(&south, "SELECT count(*) FROM sales", "2").await;
