@@ -29,7 +29,7 @@ use crate::admin::object_access;
 use crate::catalog;
 use crate::error::{Error, Result, state};
 use crate::migration::record;
-use crate::pg::boundary;
+use crate::pg::boundary::{self, try_pg};
 use crate::pg::executor::elements;
 use crate::pg::parser::{self, Statement};
 use crate::replication::session;
@@ -77,7 +77,7 @@ unsafe extern "C-unwind" fn process_utility(
     // ends a transaction, successfully or not, and that end allows workers that were held off to restart.
     unsafe {
         let node = (*statement).utilityStmt;
-        object_access::note_statement(drops_trigger(node));
+        object_access::note_statement(drops(node, pg_sys::ObjectType::OBJECT_TRIGGER));
         if !node.is_null() && needs_sessions_gone((*node).type_) {
             boundary::entry(|| stop_worker(node));
         }
@@ -89,6 +89,9 @@ unsafe extern "C-unwind" fn process_utility(
         }
         if discards_all(node) {
             boundary::entry(session::client_left);
+        }
+        if drops(node, pg_sys::ObjectType::OBJECT_VIEW) {
+            boundary::entry(|| refuse_drop_view(node));
         }
         let parsed = Statement::new(node);
         let source = || {
@@ -266,13 +269,13 @@ unsafe fn discards_all(node: *const pg_sys::Node) -> bool {
     }
 }
 
-/// Returns whether a statement is a DROP TRIGGER.
-unsafe fn drops_trigger(node: *const pg_sys::Node) -> bool {
+/// Returns whether a statement drops objects of this kind.
+unsafe fn drops(node: *const pg_sys::Node, kind: pg_sys::ObjectType::Type) -> bool {
     // SAFETY: a node of the parser's making, or null.
     unsafe {
         !node.is_null()
             && (*node).type_ == pg_sys::NodeTag::T_DropStmt
-            && (*node.cast::<pg_sys::DropStmt>()).removeType == pg_sys::ObjectType::OBJECT_TRIGGER
+            && (*node.cast::<pg_sys::DropStmt>()).removeType == kind
     }
 }
 
@@ -284,6 +287,28 @@ unsafe fn commits_prepared(node: *const pg_sys::Node) -> bool {
             && (*node).type_ == pg_sys::NodeTag::T_TransactionStmt
             && (*node.cast::<pg_sys::TransactionStmt>()).kind == pg_sys::TransactionStmtKind::TRANS_STMT_COMMIT_PREPARED
     }
+}
+
+/// Refuses DROP VIEW for a view of gundb. PostgreSQL would advise DROP TABLE, which is refused in turn.
+unsafe fn refuse_drop_view(node: *const pg_sys::Node) -> Result<()> {
+    // SAFETY: a DROP VIEW, whose objects are lists of names.
+    for names in unsafe { elements((*node.cast::<pg_sys::DropStmt>()).objects) } {
+        // SAFETY: as above.
+        let found = unsafe { parser::relation(try_pg(|| pg_sys::makeRangeVarFromNameList(names.cast()))?)? };
+        if let Some(table) = found
+            && catalog::find_extension()?.is_some()
+            && is_view(table)?
+        {
+            let label = catalog::quoted_table(table)?;
+            return Err(Error::new(
+                state::WRONG_OBJECT,
+                format!("cannot drop {label} by DROP VIEW, since it is a gundb view"),
+            )
+            .hint(format!("SELECT gundb.drop_view({});", catalog::quote_literal(&label)))
+            .into());
+        }
+    }
+    Ok(())
 }
 
 /// Refuses a rule on a view's table, because it would silently replace the writes of maintenance.

@@ -7,9 +7,10 @@ use crate::pg::datum::varlena;
 use crate::pg::spi::{Mode, Row, arg};
 use crate::state::unwritten::{self, REPORT_BYTES_MAX, REPORTS};
 use gundb_core::SiteId;
-use gundb_core::report::{CURRENT_MS, HeldReport, KEPT_MS, Link, Report};
+use gundb_core::report::{CURRENT_MS, HeldReport, KEPT_MS, Link, Report, is_before};
 use pgrx::pg_sys;
 use serde::de::DeserializeOwned;
+use std::collections::BTreeSet;
 use uuid::Uuid;
 
 /// Longest time for which the reports of a site whose condition stays the same are kept only in shared memory.
@@ -140,4 +141,21 @@ fn rows_as<T: DeserializeOwned>(query: &str) -> Result<Vec<T>> {
     let statement = format!("SELECT coalesce(json_agg(r), '[]')::text FROM ({query}) r");
     let json = ask(|spi| Ok(spi.run(&statement, &[], Mode::Read, 1)?.first().and_then(|row| row.text(1))))?;
     serde_json::from_str(&json.unwrap_or_default()).map_err(|why| internal(format!("cannot make a report: {why}")))
+}
+
+/// Returns the sites that were last seen with a version before 0.6.0, in their sessions or else in their reports.
+pub fn outdated_sites() -> Result<BTreeSet<SiteId>> {
+    let mut software = super::peer_software()?;
+    software.retain(|_, software| !software.is_empty());
+    for held in if keeps_reports()? { reports(None)? } else { Vec::new() } {
+        // Either may be the staler one, and no site goes back to an earlier version.
+        let reported = Report::decode(&held.bytes).map(|report| report.software);
+        software.extend(
+            reported
+                .filter(|it| !software.contains_key(&held.site) || !is_before(it, [0, 6, 0]))
+                .map(|it| (held.site, it)),
+        );
+    }
+    software.retain(|_, software| is_before(software, [0, 6, 0]));
+    Ok(software.into_keys().collect())
 }

@@ -29,6 +29,13 @@ pub fn create_series_trigger(table: Oid) -> Result<()> {
     alter(table, &format!("ALTER TABLE {label} ENABLE ALWAYS TRIGGER gundb_series"))
 }
 
+pub fn drop_series_trigger(table: Oid) -> Result<()> {
+    if !has_series_trigger(table)? {
+        return Ok(());
+    }
+    alter(table, &format!("DROP TRIGGER gundb_series ON {}", table_label(table)?))
+}
+
 pub fn rename_history(history: Oid, name: &str) -> Result<()> {
     let statement = format!("ALTER TABLE {} RENAME TO {}", table_label(history)?, quote_identifier(name));
     // The table's owner may create nothing in the schema of histories.

@@ -167,6 +167,12 @@ impl Sequence {
         })
     }
 
+    /// Returns true if the next value is 1, and no row has a key that the sequence could give.
+    pub fn is_unused(&self) -> Result<bool> {
+        let all = Block { first: 1, last: self.type_max };
+        Ok(self.position()? == 1 && self.is_behind(1, true)? && self.greatest_key(all)?.is_none())
+    }
+
     /// Returns whether `nextval` would fail.
     pub fn is_used_up(&self) -> Result<bool> {
         Ok(self.position()? > self.bounds.last - self.increment)

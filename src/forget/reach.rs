@@ -17,7 +17,7 @@ use crate::tracking::untracked;
 use crate::view::table::ViewTable;
 use gundb_core::forget::{self, EVENTS_MAX, ForgetError, Log, Record, Target};
 use gundb_core::sync::filter::is_permanent;
-use gundb_core::tracked::is_named_like_reference;
+use gundb_core::tracked::names::is_named_like_reference;
 use gundb_core::{Event, StreamId};
 use pgrx::pg_sys::Oid;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};

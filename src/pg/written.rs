@@ -1,4 +1,4 @@
-//! Tells another module of the tables that statements write and read, and says whether a statement has written anything.
+//! Tells another module of the tables that statements write and read, and whether a statement has written anything.
 //!
 //! Unsafe: the executor's hook, and its plans.
 

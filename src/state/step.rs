@@ -21,7 +21,7 @@ pub struct Part {
     /// The own streams of those tables; None if they are not known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub written: Option<Vec<String>>,
-    /// Those of these streams whose tables it has written once it had read a table with scopes.
+    /// The streams among these whose tables it has written once it had read a table with scopes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub from_scopes: Vec<String>,
     /// True if its rehearsal has proved nothing.

@@ -12,7 +12,7 @@ use crate::tracking::table::{self, Tracked};
 use crate::tracking::told::{key_texts, text_for};
 use crate::{catalog, sql_function};
 use gundb_core::health::{Code, Problem};
-use gundb_core::tracked::ConflictKind;
+use gundb_core::tracked::{ConflictKind, FirstStep, RowConflict};
 use gundb_core::{Json, quantity};
 use pgrx::pg_sys::Oid;
 use std::collections::{BTreeMap, BTreeSet};
@@ -43,7 +43,7 @@ pub fn problems(histories: &Histories, found: &mut Vec<Problem>) -> Result<()> {
     let held = HeldHistory::of(histories)?;
     for key in keys.iter().filter(|key| tracked.without_prefix(key).is_some()) {
         let history = held.whole(key)?;
-        let Some(lost) = lost_values(&history) else { continue };
+        let Some(lost) = lost_values(tracked, &history) else { continue };
         *(if history.row().is_none() { &mut deleted } else { &mut changed }) += 1;
         properties.extend(lost.into_keys());
         if deleted + changed == COUNTED_MAX {
@@ -79,9 +79,14 @@ pub fn problems(histories: &Histories, found: &mut Vec<Problem>) -> Result<()> {
 }
 
 /// Returns the values that a row has lost in open clashes, by their properties; None if it has no such clash.
-fn lost_values(history: &History) -> Option<BTreeMap<String, Json>> {
+fn lost_values(tracked: &Tracked, history: &History) -> Option<BTreeMap<String, Json>> {
     let mut lost = None::<BTreeMap<_, _>>;
-    for clash in history.conflicts(|_| false).into_iter().filter(|one| one.kind == ConflictKind::Clash) {
+    let may_go = tracked.declarations.choices().clash == Some(FirstStep::Delete);
+    // The clash may have been closed before a write of its deleted row arrived.
+    let is_of_clash = |one: &RowConflict| {
+        one.kind == ConflictKind::Clash || one.kind == ConflictKind::Deleted && one.winner.clash.is_some() && !may_go
+    };
+    for clash in history.conflicts(|_| false).into_iter().filter(is_of_clash) {
         lost.get_or_insert_default().extend(match clash.column {
             Some(property) => vec![(property.to_owned(), clash.other_value)],
             None => clash.other.write().map(|write| write.values.clone()).unwrap_or_default(),
@@ -121,7 +126,9 @@ fn clashed_values(histories: &Histories, names: &[String]) -> Result<BTreeSet<Ve
     let held = HeldHistory::of(histories)?;
     for key in catalog::clashed_keys(tracked.id(), histories.stream.table, i64::MAX)?.unwrap_or_default() {
         let history = held.whole(&key)?;
-        let Some(lost) = lost_values(&history).filter(|_| tracked.without_prefix(&key).is_some()) else { continue };
+        let Some(lost) = lost_values(tracked, &history).filter(|_| tracked.without_prefix(&key).is_some()) else {
+            continue;
+        };
         if !numbers.iter().any(|number| lost.contains_key(&tracked.columns[*number].property)) {
             continue;
         }

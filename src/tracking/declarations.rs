@@ -95,7 +95,7 @@ impl Declarations {
         let (mut definers, mut declared, mut confirmations) = (BTreeSet::new(), Vec::new(), BTreeMap::new());
         let kinds = [TABLE_TRACKED, TABLE_CONFIGURED, TABLE_OPTIONS, OPTIONS_CONFIRMED, catalog::TABLE_SCOPED];
         let (mut scopings, mut needs_scopes) = (Vec::new(), false);
-        for definition in catalog::table_definitions(stream, &kinds)? {
+        for definition in definitions::standing(stream, &kinds)? {
             definers.extend(definition.is_trusted.then_some(definition.site));
             match definition.kind.as_str() {
                 TABLE_TRACKED => layouts.extend(definition.data().map(|layout| (definition.site, layout))),

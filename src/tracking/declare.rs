@@ -286,13 +286,7 @@ fn again(table: Oid, stream_table: Oid, options: &Options) -> Result<Tracked> {
 }
 
 /// Tells other sites whatever is new about a table, and returns the table as it is tracked from now on.
-fn declare(
-    table: Oid,
-    arguments: Vec<String>,
-    origin: SiteId,
-    mut choices: Choices,
-    options: &Options,
-) -> Result<Tracked> {
+fn declare(table: Oid, arguments: Vec<String>, origin: SiteId, choices: Choices, options: &Options) -> Result<Tracked> {
     // SAFETY: the relation is open.
     let describe =
         |choices| with_relation(table, |relation| unsafe { table::describe(relation, arguments.clone(), choices) });
@@ -300,13 +294,8 @@ fn declare(
     if !catalog::shares_tables()? {
         return Ok(plain);
     }
-    choices.clash = options.clash.or(choices.clash);
     let excluded_before = choices.exclude.clone();
-    choose(&plain, &mut choices.sum, options.sum.as_deref(), refuse_sum)?;
-    choose(&plain, &mut choices.exclude, options.exclude.as_deref(), refuse_exclusion)?;
-    if let Some(both) = choices.sum.iter().find(|property| choices.exclude.contains(property)) {
-        return Err(Error::new(state::INVALID_PARAMETER, format!("cannot both sum and exclude \"{both}\"")).into());
-    }
+    let choices = chosen(&plain, choices, options)?;
     let (layout, own) = (plain.layout(origin), own_sites()?);
     let layouts = || plain.declarations.layouts(Some(origin));
     if let Some((site, other)) =
@@ -342,6 +331,30 @@ fn declare(
     }
     table::invalidate(table);
     describe(None).and_then(|tracked| scopes::declare::refuse_unfit(&tracked).map(|()| tracked))
+}
+
+/// Returns a table as it would be tracked with the choices of a call. Raises an error if it cannot have them.
+pub fn foretell(present: &Tracked, options: &Options) -> Result<Tracked> {
+    let describe = |choices| {
+        // SAFETY: the relation is open.
+        with_relation(present.table, |relation| unsafe {
+            table::describe(relation, present.arguments.clone(), Some(choices))
+        })
+    };
+    describe(chosen(&describe(Choices::default())?, present.declarations.choices(), options)?)
+}
+
+/// Returns the choices that hold after a call. `plain` is the table without any.
+fn chosen(plain: &Tracked, mut choices: Choices, options: &Options) -> Result<Choices> {
+    choices.clash = options.clash.or(choices.clash);
+    choose(plain, &mut choices.sum, options.sum.as_deref(), refuse_sum)?;
+    choose(plain, &mut choices.exclude, options.exclude.as_deref(), refuse_exclusion)?;
+    match choices.sum.iter().find(|property| choices.exclude.contains(property)) {
+        Some(both) => {
+            Err(Error::new(state::INVALID_PARAMETER, format!("cannot both sum and exclude \"{both}\"")).into())
+        }
+        None => Ok(choices),
+    }
 }
 
 /// Replaces chosen properties by those of the named columns, if any are named, and checks their columns.

@@ -182,6 +182,11 @@ pub fn release(tracked: &Tracked) -> Result<()> {
     .map(drop)
 }
 
+/// Lets the sequences of a table count by 1 again. Only a site that is alone may do that.
+pub fn end_interleaving(tracked: &Tracked) -> Result<()> {
+    for_each(tracked, Keys::end_interleaving).map(drop)
+}
+
 /// Returns true if a table's changes go to a peer. Even one without the table, such as a device, returns them after a
 /// restore.
 fn are_changes_sent(tracked: &Tracked) -> Result<bool> {

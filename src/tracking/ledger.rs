@@ -3,6 +3,7 @@
 use crate::catalog::{self, Sequence, TableDefinition};
 use crate::error::Result;
 use crate::log::run;
+use crate::pg::spi;
 use crate::tracking::options::definitions;
 use crate::tracking::table;
 use gundb_core::SiteId;
@@ -39,7 +40,16 @@ struct Interleaved {
     origin: Option<Uuid>,
     /// The schema whose numbers are the remainders.
     schema: String,
-    keys: Interleaving,
+    #[serde(flatten)]
+    keys: Turns,
+}
+
+/// The keys of an interleaving. A site before 0.6.0 reads only the first form. Beside the second it asks for a block.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Turns {
+    Keys(Interleaving),
+    KeysFromOne(Interleaving),
 }
 
 /// A sequence with its ledger.
@@ -106,7 +116,7 @@ fn read_with_schema(name: &str, origin: Option<Uuid>) -> Result<(Ledger, Option<
         };
         Some((definition, entry, block.is_none()))
     };
-    let mut all = catalog::table_definitions(name, &[CLAIMED, REQUESTED, GIVEN, SPENT, INTERLEAVED])?;
+    let mut all = definitions::standing(name, &[CLAIMED, REQUESTED, GIVEN, SPENT, INTERLEAVED])?;
     let interleavings = Vec::from_iter(all.extract_if(.., |one| one.kind == INTERLEAVED));
     let mut entries = all.into_iter().filter_map(entry).collect::<Vec<_>>();
     // No other site can take the keys from the one that began the table, whatever its clock says.
@@ -126,7 +136,13 @@ fn read_with_schema(name: &str, origin: Option<Uuid>) -> Result<(Ledger, Option<
     }
     for definition in interleavings {
         let Some(data) = definition.data::<Interleaved>().filter(|data| data.origin == origin) else { continue };
-        ledger.interleave(definition.site, data.keys);
+        ledger.interleave(
+            definition.site,
+            match data.keys {
+                Turns::Keys(keys) => keys,
+                Turns::KeysFromOne(keys) => Interleaving { is_from_one: true, ..keys },
+            },
+        );
         if ledger.interleaving().is_some() {
             return Ok((ledger, definitions::counts(&definition)?.then_some(data.schema)));
         }
@@ -159,7 +175,8 @@ impl Keys {
         if self.sequence.increment != 1 || !self.ledger.may_interleave(site) {
             return Ok(None);
         }
-        let keys = Interleaving { floor: self.sequence.position()?, last: self.ledger.claimed() / 2, sites };
+        let (floor, last) = (self.sequence.position()?, self.ledger.claimed() / 2);
+        let keys = Interleaving { floor, last, sites, is_from_one: false };
         Ok(keys.is_valid().then_some(keys))
     }
 
@@ -167,12 +184,28 @@ impl Keys {
     pub fn interleave(&mut self, site: SiteId, sites: u32, schema: &str) -> Result<()> {
         // The floor is read once nobody else can draw.
         self.sequence.count_by(1)?;
-        let Some(keys) = self.to_interleave(site, sites)? else { return Ok(()) };
+        let Some(mut keys) = self.to_interleave(site, sites)? else { return Ok(()) };
+        // Applications refer to their first rows as 1.
+        if self.sequence.is_unused()? && spi::as_owner(catalog::outdated_sites)?.is_empty() {
+            keys = Interleaving { floor: 0, is_from_one: true, ..keys };
+        }
         self.append(site, Entry::Spent(Block { first: 1, last: keys.last }))?;
         self.ledger.interleave(site, keys);
         (self.schema, self.number) = (Some(schema.to_owned()), definitions::own_number(schema)?);
+        let keys = if keys.is_from_one { Turns::KeysFromOne(keys) } else { Turns::Keys(keys) };
         let data = Interleaved { origin: self.origin, schema: schema.to_owned(), keys };
         catalog::define_for_table(INTERLEAVED, &self.name, &data)
+    }
+
+    /// Ends the interleaving of a site that is alone. The sequence goes on after its last key.
+    pub fn end_interleaving(&mut self) -> Result<()> {
+        if self.ledger.interleaving().is_none() {
+            return Ok(());
+        }
+        definitions::take_back(&self.name, &[SPENT, INTERLEAVED])?;
+        self.sequence.stride = None;
+        self.sequence.count_by(1)?;
+        self.sequence.release()
     }
 
     /// Claims all keys if nobody has, or the further ones of a type that has become wider.

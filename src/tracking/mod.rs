@@ -41,7 +41,7 @@
 //! | `losses`, `loss_problems` | the conflicts of which health warns; its words for them |
 //! | `orphans` | rows whose parent is missing |
 //! | `moves` | rows that change their key, scope or partition |
-//! | `outdated` | sites of versions that know nothing of moves |
+//! | `outdated` | sites that are gone, or run an earlier version |
 //! | `followers` | warnings and advice where a schema travels |
 //! | `check`, `mend`, `lookup` | steps of the self-check; ending its differences; rows by key and by block |
 

@@ -1,30 +1,23 @@
-//! The sites that track tables, and still run a version before 0.6.0.
+//! The sites that are gone, and those that track tables and still run a version before 0.6.0.
 
-use crate::catalog;
+use crate::catalog::{self, own_sites};
 use crate::error::Result;
-use crate::tracking::declarations::own_sites;
-use crate::tracking::options::follow::gone_sites;
-use gundb_core::report::{Report, is_before};
+use crate::replication::keyring;
+use gundb_core::SiteId;
+use std::collections::BTreeSet;
 
-/// Returns their names. A site's version is known from its sessions with this one, and else from its report.
+/// Returns the sites that are retired or revoked.
+pub fn gone_sites() -> Result<BTreeSet<SiteId>> {
+    keyring::read(|keys| gundb_trust::revocation::gone(keys, gundb_trust::Keyring::retired(keys)?))
+}
+
+/// Returns the names of the outdated sites.
 pub fn sites() -> Result<Vec<String>> {
-    let mut software = catalog::peer_software()?;
-    software.retain(|_, software| !software.is_empty());
-    for held in if catalog::keeps_reports()? { catalog::reports(None)? } else { Vec::new() } {
-        // Either may be the staler one, and no site goes back to an earlier version.
-        let reported = Report::decode(&held.bytes).map(|report| report.software);
-        software.extend(
-            reported
-                .filter(|it| !software.contains_key(&held.site) || !is_before(it, [0, 6, 0]))
-                .map(|it| (held.site, it)),
-        );
-    }
-    software.retain(|_, software| is_before(software, [0, 6, 0]));
-    if software.is_empty() {
+    let outdated = catalog::outdated_sites()?;
+    if outdated.is_empty() {
         return Ok(Vec::new());
     }
     let silent = &gone_sites()? | &own_sites()?;
-    let sites =
-        catalog::tracking_sites()?.into_iter().filter(|site| software.contains_key(site) && !silent.contains(site));
+    let sites = catalog::tracking_sites()?.into_iter().filter(|site| outdated.contains(site) && !silent.contains(site));
     sites.map(|site| catalog::name_of_site(&site)).collect()
 }

@@ -154,6 +154,7 @@ SELECT * FROM gundb.check_view('shop.sums');
 
 DROP OWNED BY gundb_reading;
 SELECT gundb.drop_view('shop.sums');
+DROP VIEW stock;
 SELECT gundb.drop_view('stock');
 DROP SCHEMA shop;
 DROP ROLE gundb_altering, gundb_reading;

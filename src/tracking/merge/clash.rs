@@ -18,6 +18,7 @@ use crate::tracking::merge::holders::Holder;
 use crate::tracking::merge::numbers::{Numbers, Offer};
 use crate::tracking::merge::row::{self, Lack};
 use crate::tracking::merge::target::Triggers;
+use crate::tracking::merge::twins::are_twins;
 use crate::tracking::merge::writer::{Found, Writer, with_writer};
 use crate::tracking::scopes::streams;
 use crate::tracking::table::Tracked;
@@ -49,12 +50,17 @@ pub fn settle(histories: &Histories, blocked: &BTreeSet<String>) -> Result<BTree
     let tracked = histories.tracked;
     let mut numbers = Numbers::of(tracked)?;
     let clashes = attempt(LockTimeout::Short, || confirmed(tracked, blocked, find(histories, blocked, &mut numbers)?))?;
-    let (mut yielded, mut events) = (BTreeSet::new(), Vec::new());
+    let (mut yielded, mut events, mut harmless) = (BTreeSet::new(), Vec::new(), Vec::new());
     for pair in pairs(histories, clashes.unwrap_or_default())? {
         if yielded.contains(&pair.loser) || yielded.contains(&pair.winner) {
             continue;
         }
         let Some(settlement) = mildest(histories, &pair, &mut numbers)? else { continue };
+        if tracked.declarations.choices().clash == Some(FirstStep::Delete)
+            || settlement.concession == Concession::Remove && are_twins(histories, &pair.loser, &pair.winner)?
+        {
+            harmless.push(pair.loser.clone());
+        }
         let id = Some(settlement.id);
         let (kind, data, clash) = settlement.event(&tracked.constraints[pair.constraint].name, &pair.winner);
         let event = RowEvent { id, ..RowEvent::new(kind, pair.loser.clone(), Json::Object(data).to_string()) };
@@ -64,10 +70,8 @@ pub fn settle(histories: &Histories, blocked: &BTreeSet<String>) -> Result<BTree
     spi::as_table_owner(tracked.table, || {
         let mut appender = Appender::open(tracked)?;
         events.into_iter().try_for_each(|(event, clash)| appender.push_noting(event, CLASH, clash))?;
-        if tracked.declarations.choices().clash == Some(FirstStep::Delete) {
-            let close = |key: &String| RowEvent::new(UPDATED, key.clone(), "{}".to_owned());
-            yielded.iter().try_for_each(|key| appender.push_noting(close(key), CLOSES, Json::Bool(true)))?;
-        }
+        let close = |key: String| RowEvent::new(UPDATED, key, "{}".to_owned());
+        harmless.into_iter().try_for_each(|key| appender.push_noting(close(key), CLOSES, Json::Bool(true)))?;
         appender.flush()
     })?;
     Ok(yielded)

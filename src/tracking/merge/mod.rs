@@ -15,6 +15,7 @@
 //! | `own_values` | excluded columns of rows that move |
 //! | `job`, `row` | the events that one row lacks; its new values |
 //! | `clash`, `numbers` | events that settle clashes; free numbers for them |
+//! | `twins` | clashes that lose nothing |
 //! | `made_up` | events for values that only this site's defaults have given |
 //! | `writer`, `target` | the table, open for writing as logical replication writes; its partitions |
 //! | `holders` | rows that have a unique value already |
@@ -36,6 +37,7 @@ mod row;
 mod slips;
 mod swap;
 mod target;
+mod twins;
 mod writer;
 
 pub use arrival::{bring_in, finish_moves, mark_late, shares};

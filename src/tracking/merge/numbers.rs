@@ -11,7 +11,8 @@ use crate::tracking::constraints::UniqueIndex;
 use crate::tracking::content::Row;
 use crate::tracking::merge::writer::Writer;
 use crate::tracking::table::Tracked;
-use gundb_core::tracked::{self, FirstStep, is_named_like_number, is_named_like_reference};
+use gundb_core::tracked::names::{is_named_like_number, is_named_like_reference};
+use gundb_core::tracked::{self, FirstStep};
 use std::collections::BTreeMap;
 
 /// Endings of names whose values may have no gaps, and yet stand for something: the first users, or the last years.

@@ -4,7 +4,7 @@ use crate::catalog;
 use crate::error::{Error, Result, internal, state};
 use crate::pg::call::ret;
 use crate::sql_function;
-use crate::state::transaction;
+use crate::state::{drop_permission, stream, transaction};
 use crate::tracking::options::definitions::{self, Declared, SCHEMA_OPTIONS, TABLE_OPTIONS};
 use crate::tracking::options::{follow, home, ranges, rules, series};
 use crate::tracking::scopes::{self, choice::Choice};
@@ -39,11 +39,24 @@ pub fn present(tracked: &Tracked) -> TableOptions {
 pub fn for_each_table(schema: &str, given: &TableOptions, is_dry_run: bool) -> Result<TableOptions> {
     let (before, note) = (definitions::for_each_table(schema)?, format!("history/{schema}"));
     let wanted = TableOptions { history: None, sequence: None, ..given.clone() };
-    // A single table can still keep blocks.
-    refuse_change(&TableOptions { keys: None, series: None, ..wanted.clone() }, &before)?;
-    let held = wanted.after(&before);
-    ranges::refuse_unfit(schema, &before, &held)?;
+    // The series for each table add up, unless the list is empty.
+    let series =
+        if listed(&wanted.series).is_empty() { wanted.series.clone() } else { wanted.clone().after(&before).series };
+    let wanted = TableOptions { series, ..wanted };
+    let takes_back = wanted.contradiction(&before).is_some() && definitions::is_alone()?;
+    let held = if takes_back {
+        wanted.instead_of(&before)
+    } else {
+        // A single table can still keep blocks.
+        refuse_change(&TableOptions { keys: None, series: None, ..wanted.clone() }, &before)?;
+        wanted.after(&before)
+    };
+    ranges::refuse_unfit(schema, &if takes_back { TableOptions::default() } else { before.clone() }, &held)?;
     if !is_dry_run && held != before {
+        if takes_back {
+            ranges::release(schema)?;
+            definitions::take_back(schema, &[SCHEMA_OPTIONS])?;
+        }
         catalog::define_for_table(SCHEMA_OPTIONS, schema, &held)?;
     }
     if let Some(history) = given.history.as_ref().filter(|_| !is_dry_run) {
@@ -61,8 +74,8 @@ fn refuse_change(wanted: &TableOptions, before: &TableOptions) -> Result<()> {
         .into())
 }
 
-/// Returns the options that would travel after a call. Raises an error if the table cannot have them.
-pub fn resolve(tracked: &Tracked, wanted: &TableOptions) -> Result<TableOptions> {
+/// Returns the options that travel, with properties for their columns. Raises an error if the table lacks a column.
+pub fn by_properties(tracked: &Tracked, wanted: &TableOptions) -> Result<TableOptions> {
     let mut unknown = None;
     let by_properties = wanted.clone().travelling().with_columns(|name| {
         let column = tracked.all_columns().find(|column| column.name == name);
@@ -73,11 +86,21 @@ pub fn resolve(tracked: &Tracked, wanted: &TableOptions) -> Result<TableOptions>
         let label = catalog::quoted_table(tracked.table)?;
         return Err(Error::new(b"42703", format!("table {label} has no column \"{name}\" that can be written")).into());
     }
+    Ok(by_properties)
+}
+
+/// Returns the options that would travel after a call. Raises an error if the table cannot have them.
+fn resolve(tracked: &Tracked, wanted: &TableOptions) -> Result<TableOptions> {
+    let by_properties = by_properties(tracked, wanted)?;
     // A series whose column is gone need not be named again.
     let before =
         tracked.options().clone().with_columns(|property| tracked.column(property).map(|_| property.to_owned()));
-    refuse_change(&by_properties, &before)?;
-    let options = by_properties.after(tracked.options());
+    let options = if by_properties.contradiction(&before).is_some() && definitions::is_alone()? {
+        by_properties.instead_of(&before)
+    } else {
+        refuse_change(&by_properties, &before)?;
+        by_properties.after(tracked.options())
+    };
     if options != *tracked.options() {
         let counters = listed(&options.series).iter().filter_map(|property| tracked.column(property));
         counters.into_iter().try_for_each(|column| series::refuse_option(tracked, column, &options))?;
@@ -90,10 +113,24 @@ pub fn resolve(tracked: &Tracked, wanted: &TableOptions) -> Result<TableOptions>
     Ok(options)
 }
 
-/// Returns true if [`set`] would change anything.
+/// Like [`resolve`], but also raises the errors for which rows are read.
+pub fn foretell(tracked: &Tracked, wanted: &TableOptions) -> Result<TableOptions> {
+    let options = resolve(tracked, wanted)?;
+    series::refuse_numbers(tracked, &options)?;
+    if let Some(name) = history_name(tracked, wanted)
+        && let Some(other) = catalog::relation_named(&[catalog::SCHEMA.to_owned(), name])?
+        && stream::table_by_name(&tracked.stream)? != Some(other)
+    {
+        let message = format!("option \"history\" names {}, which exists", catalog::quoted_table(other)?);
+        return Err(Error::new(state::INVALID_PARAMETER, message).into());
+    }
+    Ok(options)
+}
+
+/// Returns true if [`set`] would change anything. Raises the errors that it would.
 pub fn changes(tracked: &Tracked, wanted: &TableOptions) -> Result<bool> {
     let has_new_checks = |check| catalog::rule_queries(tracked.table, true).map(|present| &present != check);
-    Ok(resolve(tracked, wanted)? != *tracked.options()
+    Ok(foretell(tracked, wanted)? != *tracked.options()
         || wanted.check.as_ref().map_or(Ok(false), has_new_checks)?
         || new_history_name(tracked, wanted)?.is_some())
 }
@@ -106,10 +143,14 @@ pub fn set(table: Oid, schema: &str, wanted: &TableOptions) -> Result<()> {
     refuse_unfinished(table)?;
     capture::write_all()?;
     let options = resolve(&tracked, wanted)?;
+    let takes_back = options.clone().after(tracked.options()) != options;
     if options != *tracked.options() {
-        if options.series != tracked.options().series {
+        if options.series != tracked.options().series || takes_back {
             catalog::lock(table, pg_sys::ShareRowExclusiveLock)?;
             series::refuse_numbers(&tracked, &options)?;
+        }
+        if takes_back {
+            take_back(&tracked, &options)?;
         }
         let declared = Declared { origin: origin.0, schema: schema.to_owned(), options };
         catalog::define_for_table(TABLE_OPTIONS, &tracked.stream, &declared)?;
@@ -126,14 +167,29 @@ pub fn set(table: Oid, schema: &str, wanted: &TableOptions) -> Result<()> {
     }
     scopes::declare::refuse_unfit(&tracked)?;
     follow::follow(&tracked)?;
-    if tracked.options().is_interleaved() {
+    if tracked.options().is_interleaved() || takes_back {
         keys::maintain(&*first::reread(&tracked)?, keys::Turn::Migration)?;
     }
-    if tracked.options().series.is_some() { upkeep::finish(table) } else { Ok(()) }
+    if tracked.options().series.is_some() || takes_back { upkeep::finish(table) } else { Ok(()) }
+}
+
+/// Ends the present options of a table, and whatever follows from them that does not follow from the next ones.
+fn take_back(tracked: &Tracked, next: &TableOptions) -> Result<()> {
+    let turns = |options: &TableOptions| options.is_interleaved().then(|| options.site_count());
+    if turns(next) != turns(tracked.options()) {
+        keys::end_interleaving(tracked)?;
+    }
+    if next.series.is_none() {
+        drop_permission::allowed(|| catalog::drop_series_trigger(tracked.table))?;
+    }
+    definitions::take_back(&tracked.stream, &[TABLE_OPTIONS])
+}
+
+fn history_name(tracked: &Tracked, wanted: &TableOptions) -> Option<String> {
+    wanted.history.as_ref().map(|pattern| catalog::shortened(pattern.replace('%', &tracked.stream)))
 }
 
 fn new_history_name(tracked: &Tracked, wanted: &TableOptions) -> Result<Option<String>> {
-    let Some(pattern) = &wanted.history else { return Ok(None) };
-    let name = catalog::shortened(pattern.replace('%', &tracked.stream));
+    let Some(name) = history_name(tracked, wanted) else { return Ok(None) };
     Ok((catalog::qualified_name(tracked.stream_table()?)?.table != name).then_some(name))
 }

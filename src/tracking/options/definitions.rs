@@ -3,6 +3,7 @@
 use crate::catalog::{self, TableDefinition};
 use crate::error::Result;
 use crate::pg::spi;
+use crate::state::place::{self, Standing};
 use gundb_core::SiteId;
 use gundb_core::members::{Retirement, SITE_RETIRED};
 use gundb_core::tracked::numbering::SiteNumbers;
@@ -14,6 +15,7 @@ pub const TABLE_OPTIONS: &str = "TableOptionsSet";
 pub const OPTIONS_CONFIRMED: &str = "TableOptionsConfirmed";
 pub const SCHEMA_OPTIONS: &str = "SchemaOptionsSet";
 const SITE_NUMBERED: &str = "SiteNumbered";
+const TAKEN_BACK: &str = "OptionsTakenBack";
 
 /// The data of [`TABLE_OPTIONS`].
 #[derive(Serialize, Deserialize)]
@@ -50,6 +52,44 @@ struct Numbered {
     number: u32,
 }
 
+/// The data of [`TAKEN_BACK`]: the earlier definitions with its key and these types no longer count.
+#[derive(Serialize, Deserialize)]
+struct TakenBack {
+    types: Vec<String>,
+}
+
+/// Returns the definitions of a key that have one of these types, and were not taken back.
+pub fn standing(key: &str, kinds: &[&str]) -> Result<Vec<TableDefinition>> {
+    let mut standing = Vec::<TableDefinition>::new();
+    for definition in catalog::table_definitions(key, &[kinds, &[TAKEN_BACK]].concat())? {
+        if definition.kind != TAKEN_BACK {
+            standing.push(definition);
+        } else if let Some(TakenBack { types }) = definition.data() {
+            let is_of_any_site = counts(&definition)?;
+            standing.retain(|one| !(types.contains(&one.kind) && (is_of_any_site || one.site == definition.site)));
+        }
+    }
+    Ok(standing)
+}
+
+/// Returns true if no other site has joined a table, so that options may be [taken back](take_back). A site of which
+/// this one has not heard has neither a number nor keys, so it has drawn nothing under the former options.
+pub fn is_alone() -> Result<bool> {
+    let sites = catalog::tracking_sites()?;
+    if !catalog::has_peered()? {
+        let own = identities()?;
+        return Ok(sites.iter().all(|site| own.contains(site)));
+    }
+    // A restored site may have forgotten the numbers that it gave.
+    let own = spi::with_latest_snapshot(catalog::site_if_any)?;
+    Ok(sites.iter().all(|site| Some(*site) == own) && place::standing()? == Standing::Settled)
+}
+
+pub fn take_back(key: &str, kinds: &[&str]) -> Result<()> {
+    let types = kinds.iter().map(|kind| (*kind).to_owned()).collect();
+    catalog::define_for_table(TAKEN_BACK, key, &TakenBack { types })
+}
+
 /// Returns true if the author of a definition may define here, or is a former identity of this database.
 pub fn counts(definition: &TableDefinition) -> Result<bool> {
     Ok(definition.is_trusted || identities()?.contains(&definition.site))
@@ -60,7 +100,7 @@ fn identities() -> Result<Vec<SiteId>> {
 }
 
 fn counting(key: &str, kind: &str) -> Result<Vec<TableDefinition>> {
-    let all = catalog::table_definitions(key, &[kind])?.into_iter();
+    let all = standing(key, &[kind])?.into_iter();
     all.filter_map(|one| counts(&one).map(|counts| counts.then_some(one)).transpose()).collect()
 }
 

@@ -6,10 +6,10 @@
 use crate::catalog;
 use crate::error::Result;
 use crate::log::run;
-use crate::replication::keyring;
 use crate::state::place::{Standing, standing};
 use crate::tracking::options::definitions::{self, Confirmation, OPTIONS_CONFIRMED};
 use crate::tracking::options::{rules, series};
+use crate::tracking::outdated::gone_sites;
 use crate::tracking::schema::rules::{self as schema_rules, Rules};
 use crate::tracking::table::{self, Tracked};
 use gundb_core::SiteId;
@@ -52,11 +52,6 @@ pub fn members(tracked: &Tracked) -> Vec<SiteId> {
     let copies = declarations.confirmations.keys().copied().filter(|site| !declarations.is_apart(site));
     let mut seen = BTreeSet::new();
     joined.chain(copies).filter(|site| seen.insert(*site)).collect()
-}
-
-/// Returns the sites that are retired or revoked.
-pub fn gone_sites() -> Result<BTreeSet<SiteId>> {
-    keyring::read(|keys| gundb_trust::revocation::gone(keys, gundb_trust::Keyring::retired(keys)?))
 }
 
 /// Returns true if numbers are due, and cannot be given now.

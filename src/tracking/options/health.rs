@@ -7,9 +7,10 @@ use crate::pg::spi;
 use crate::tracking::declarations::own_sites;
 use crate::tracking::options::definitions::{self, Confirmation};
 use crate::tracking::options::draws::{self, Draw, Shared};
-use crate::tracking::options::follow::{gone_sites, members};
+use crate::tracking::options::follow::members;
 use crate::tracking::options::ranges::{self, Ranged};
 use crate::tracking::options::{home, interleaved};
+use crate::tracking::outdated::gone_sites;
 use crate::tracking::schema::drift::list;
 use crate::tracking::schema::rules::Rules;
 use crate::tracking::table::Tracked;
@@ -17,9 +18,9 @@ use gundb_core::SiteId;
 use gundb_core::forget::DAY_MS;
 use gundb_core::health::{Code, Problem, Status};
 use gundb_core::tracked::key_blocks::Block;
+use gundb_core::tracked::names::tree_columns;
 use gundb_core::tracked::numbering::{Range, STEPS_MAX};
 use gundb_core::tracked::options::{Home, TableOptions};
-use gundb_core::tracked::schema::tree_columns;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Time for which a number that two sites had is told of, after each has its own.
@@ -216,8 +217,8 @@ impl Findings {
 }
 
 fn is_unguarded_tree(tracked: &Tracked) -> Result<bool> {
-    let has_column = |name: &str| tracked.columns.iter().any(|it| it.name == name && !tracked.is_quiet(&it.declared));
-    Ok(tree_columns(has_column).is_some()
+    let watched = tracked.columns.iter().filter(|it| !tracked.is_quiet(&it.declared));
+    Ok(tree_columns(watched.map(|it| it.name.as_str())).is_some()
         && !tracked.options().has_home()
         && catalog::rule_queries(tracked.table, true)?.is_empty())
 }

@@ -222,6 +222,14 @@ pub fn maintain_all() -> Result<()> {
     })
 }
 
+/// Lifts the bounds of the sequences that the options of a schema name.
+pub fn release(schema: &str) -> Result<()> {
+    let Some(ranged) = Ranged::of(schema.to_owned())? else { return Ok(()) };
+    spi::as_table_owner(ranged.table, || {
+        ranged.sequences()?.iter().filter(|one| ranged.confines(one)).try_for_each(Sequence::release)
+    })
+}
+
 /// Returns a sequence if it counts in a range.
 pub fn find(sequence: Oid) -> Result<Option<Sequence>> {
     let QualifiedName { schema, table: name } = catalog::qualified_name(sequence)?;

@@ -53,9 +53,10 @@ pub fn refuse_option(tracked: &Tracked, column: &Column, options: &TableOptions)
     ranges::refuse_size(&format!("\"{}\"", column.name), None, column.integer_max().unwrap_or(0), options)
 }
 
-/// Raises an error if a column that is to become a series has passed half of its range.
+/// Raises an error if a column that is to become a series, or to get another range, has passed half of that.
 pub fn refuse_numbers(tracked: &Tracked, options: &TableOptions) -> Result<()> {
-    let is_new = |column: &&Column| !column.is_series && listed(&options.series).contains(&column.declared);
+    let keeps_range = |column: &Column| column.is_series && options.range_size() == tracked.options().range_size();
+    let is_new = |column: &&Column| !keeps_range(column) && listed(&options.series).contains(&column.declared);
     tracked.columns.iter().filter(is_new).try_for_each(|column| {
         let used = catalog::greatest_in(tracked.table, &column.name, Block { first: 1, last: i64::MAX })?;
         ranges::refuse_size(&format!("\"{}\"", column.name), used, i64::MAX, options)

@@ -9,9 +9,11 @@ use crate::tracking::options::draws::{self, Shared};
 use crate::tracking::options::{declare, ranges};
 use crate::tracking::schema::rules::Rules;
 use crate::tracking::table::Tracked;
+use gundb_core::tracked::FirstStep;
+use gundb_core::tracked::names::{
+    is_named_like_number, is_named_like_reference, is_next_number, local_content, snake_case,
+};
 use gundb_core::tracked::options::{TableOptions, listed};
-use gundb_core::tracked::schema::local_content;
-use gundb_core::tracked::{FirstStep, is_named_like_number, is_named_like_reference};
 use std::collections::BTreeSet;
 
 /// The facts about the tables so far that are, or would be, shared.
@@ -35,7 +37,13 @@ impl<'a> Forecast<'a> {
         self.shared.insert(table.oid, names.filter(|name| !listed(&options.exclude).contains(name)).collect());
         self.has_blocks = self.has_blocks || !options.is_interleaved() && !catalog::sequences_of(table.oid)?.is_empty();
         self.has_references |= options.references.is_some();
-        let mut found = Vec::from_iter(local_content(&table.name).map(|what| format!("skip it if it holds {what}")));
+        let mut found = Vec::new();
+        // Rows to which others refer are data, whatever their table is called.
+        if let Some(what) = local_content(&table.name)
+            && catalog::foreign_keys_to(table.oid)?.is_empty()
+        {
+            found.push(format!("skip it if it holds {what}"));
+        }
         for column in tracked.columns.iter().filter(|column| !listed(&options.exclude).contains(&column.name)) {
             let name = &column.name;
             if column.form == Form::Smallint && !options.is_interleaved() && self.may_hold_keys(tracked, column) {
@@ -57,7 +65,11 @@ impl<'a> Forecast<'a> {
     }
 
     fn may_hold_keys(&self, tracked: &Tracked, column: &Column) -> bool {
-        let names = |table: &SchemaTable| column.name.ends_with(table.name.strip_suffix('s').unwrap_or(&table.name));
+        let name = snake_case(&column.name);
+        let names = |table: &SchemaTable| {
+            let thing = snake_case(&table.name);
+            name.ends_with(thing.strip_suffix('s').unwrap_or(&thing))
+        };
         let is_key = matches!(tracked.key[..], [only] if tracked.columns[only].place == column.place);
         !is_key
             && (tracked.references().contains(&column.place)
@@ -104,12 +116,6 @@ impl<'a> Forecast<'a> {
         let mut due = warnings.into_iter().filter(|(applies, ..)| *applies);
         due.try_for_each(|(_, message, hint)| boundary::warn_client(Error::new(state::WARNING, message).hint(hint)))
     }
-}
-
-/// Returns true for names such as `number_next` and `max_index`.
-fn is_next_number(column: &str) -> bool {
-    let has_any = |words: &[&str]| column.split('_').any(|word| words.contains(&word));
-    has_any(&["next", "last", "max"]) && has_any(&["number", "no", "nr", "index", "seq", "val", "value"])
 }
 
 /// Returns what becomes of a new row that has another's unique value; None if only rows with one key can clash.

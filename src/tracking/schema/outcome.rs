@@ -13,6 +13,7 @@ use crate::tracking::schema::request::{Request, chosen_columns};
 use crate::tracking::schema::rules::Rules;
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::{declare, keys, refusal};
+use gundb_core::tracked::options::TableOptions;
 use gundb_core::tracked::schema::{Step, TableFacts, Tracking};
 use pgrx::pg_sys::Oid;
 use std::rc::Rc;
@@ -85,7 +86,7 @@ impl<'a> Plan<'a> {
             return Ok(Outcome::Refused(refusal));
         }
         let changes_options = step != Step::StayLocal
-            && self.request.has_further_options()
+            && self.request.options != TableOptions::default()
             && match subtransaction::attempt(|| self.changes_options())? {
                 Ok(changes) => changes,
                 // Its home may be a site of which this one has not heard yet.
@@ -134,16 +135,24 @@ impl<'a> Plan<'a> {
 
     /// Raises an error if the table cannot have the options of the request.
     fn changes_options(&self) -> Result<bool> {
+        let (wanted, mut tracked) = (&self.request.options, self.described()?);
+        let chooses = wanted.sum.is_some() || wanted.exclude.is_some();
+        if chooses && (self.tracked.is_none() || self.changes_choices()) {
+            tracked = Rc::new(declare::foretell(&tracked, &self.request.for_tracking(false))?);
+        }
+        wanted.sequence.as_deref().map(catalog::resolve_relation).transpose()?;
+        if !self.request.has_further_options() {
+            return Ok(false);
+        }
         if !catalog::takes_options()? {
             let error = Error::new(state::WRONG_STATE, "these options need version 0.5.0 of the extension");
             return Err(error.hint("ALTER EXTENSION gundb UPDATE;").into());
         }
         match &self.tracked {
-            // The new choices, or the key's new default, may be what makes the options possible.
-            Some(_) if self.changes_choices() => Ok(true),
-            Some(tracked) => options::changes(tracked, &self.request.options),
-            None if self.request.options.sequence.is_some() => Ok(true),
-            None => options::resolve(&*self.described()?, &self.request.options).map(|_| true),
+            Some(_) => options::changes(&tracked, wanted),
+            // The key's new default may be what makes the options possible.
+            None if wanted.sequence.is_some() => options::by_properties(&tracked, wanted).map(|_| true),
+            None => options::foretell(&tracked, wanted).map(|_| true),
         }
     }
 

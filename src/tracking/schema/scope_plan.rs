@@ -119,7 +119,9 @@ impl ScopePlan {
 
     pub fn refusal(&self, table: &SchemaTable) -> Option<Refusal> {
         let Doubt { why, fix } = self.choices.0.get(&table.name)?.clone().err()?;
-        Some(Refusal { sqlstate: *state::INVALID_PARAMETER, why, fix: Vec::from_iter(fix) })
+        // The column `fix` is run as SQL, and these options are a person's choice.
+        let why = fix.map_or_else(|| why.clone(), |options| format!("{why}. Try the options {options}"));
+        Some(Refusal { sqlstate: *state::INVALID_PARAMETER, why, fix: Vec::new() })
     }
 
     /// Warns of what new scopes mean for peers, conflicts and children, and in a dry run for references.

@@ -6,8 +6,8 @@ use crate::pg::boundary;
 use crate::tracking::column::is_crdt;
 use crate::tracking::schema::request::chosen_columns;
 use crate::tracking::table::Tracked;
+use gundb_core::tracked::names::{is_counter, tree_columns};
 use gundb_core::tracked::options::{TableOptions, listed};
-use gundb_core::tracked::schema::{is_counter, tree_columns};
 use pgrx::PgLogLevel;
 use pgrx::pg_sys::Oid;
 use std::collections::BTreeSet;
@@ -68,7 +68,7 @@ pub fn all(
             surprises.push(Surprise { warning, fix: None });
         }
     }
-    if let Some([one, other]) = tree_columns(|name| columns.iter().any(|column| column.name == name))
+    if let Some([one, other]) = tree_columns(columns.iter().map(|column| column.name.as_str()))
         && !options.has_home()
     {
         let warning = format!("\"{one}\" and \"{other}\" keep a tree, which breaks unless only one site changes it");

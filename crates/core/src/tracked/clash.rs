@@ -170,40 +170,6 @@ fn renumbered(cell: &Cell<'_>, next: i64) -> Option<Json> {
     Json::parse(&next.to_string(), Limits::default()).ok()
 }
 
-/// Returns true if a column is named like a reference to something, as `label_id` and `labelId` are. Many applications
-/// declare no foreign keys, and another number in such a column would refer to another thing.
-pub fn is_named_like_reference(column: &str) -> bool {
-    let lower = column.to_ascii_lowercase();
-    // Also uid, gid and the like.
-    lower.ends_with("id") && lower.len() <= "uid".len() && lower != "bid"
-        || lower.starts_with("id_")
-        || lower.ends_with("_id")
-        || lower.ends_with("_fk")
-        // An unquoted labelId is folded to this.
-        || lower.ends_with("id") && lower.len() > "paid".len()
-        || column.ends_with("Id")
-        || column.strip_suffix("ID").is_some_and(|rest| rest.ends_with(char::is_lowercase))
-}
-
-/// Returns true if a column is named like a running number of its table, as `position`, `line_no` and, in `invoices`,
-/// `invoice_number` are. `user_no` is not: it is the number of something else.
-pub fn is_named_like_number(table: &str, column: &str) -> bool {
-    const NUMBERS: [&str; 16] = [
-        "no", "nr", "num", "number", "position", "pos", "seq", "sequence", "serial", "line", "rank", "index", "idx",
-        "ordinal", "revision", "version",
-    ];
-    const ORDERS: [&str; 4] = ["sort", "sortorder", "displayorder", "ordering"];
-    let squeezed = |name: &str| name.to_lowercase().replace(['_', ' '], "");
-    let (table, column) = (squeezed(table), squeezed(column));
-    let is_own = |thing: &str| {
-        ["", "row", "sort", "receipt"].contains(&thing)
-            || NUMBERS.contains(&thing)
-            || ["", "s", "es"].iter().any(|plural| table.strip_suffix(plural) == Some(thing))
-            || table.strip_suffix("ies").is_some_and(|stem| thing.strip_suffix('y') == Some(stem))
-    };
-    ORDERS.contains(&column.as_str()) || NUMBERS.iter().any(|word| column.strip_suffix(word).is_some_and(is_own))
-}
-
 /// Returns the groups of columns that are written and undone together, given the columns of each constraint: those
 /// that a constraint names together, also by way of a third column.
 pub fn tied_groups<T: Ord>(constraints: impl IntoIterator<Item = BTreeSet<T>>) -> Vec<BTreeSet<T>> {

@@ -9,10 +9,10 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::change::{Action, Change};
-use super::clash::is_named_like_reference;
 use super::conflict::{ConflictKind, RowConflict};
 use super::cut::Cut;
 use super::history::History;
+use super::names::{is_named_like_reference, snake_case};
 use super::overlap::{ByRun, is_time_of_writing};
 use super::row::number;
 use crate::decimal::Decimal;
@@ -80,10 +80,9 @@ pub fn is_named_like_amount(column: &str) -> bool {
 /// Returns true if a write gives a column a number that is a time.
 fn is_time(column: &str, value: &Json, write: &Change) -> bool {
     const WORDS: [&str; 10] = ["time", "date", "unix", "stamp", "epoch", "expir", "updated", "modif", "_at", "_on"];
-    let lower = column.to_lowercase();
     let is_named = || {
-        column.ends_with("At")
-            || WORDS.iter().any(|it| lower.ends_with(it) || !it.starts_with('_') && lower.contains(it))
+        let name = snake_case(column);
+        WORDS.iter().any(|it| name.ends_with(it) || !it.starts_with('_') && name.contains(it))
     };
     is_time_of_writing(value, write.mark.hlc) || number(value) >= Some(Decimal::from(1_000_000_000_i64)) && is_named()
 }

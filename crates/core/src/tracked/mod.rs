@@ -25,6 +25,7 @@
 //! | `lineage` | sites that share a table, and those that began it apart |
 //! | `key_blocks` | the share of each site in the values of a sequence |
 //! | `numbering` | the number of each site, and the keys and ranges that follow from it |
+//! | `names` | guesses from the names of tables and columns |
 //! | `options` | the options of a table |
 //! | `schema` | the site that begins the tables of a schema, and the step for each table |
 
@@ -41,6 +42,7 @@ mod layout;
 mod lineage;
 mod loss;
 mod moves;
+pub mod names;
 pub mod numbering;
 pub mod options;
 mod overlap;
@@ -55,9 +57,7 @@ mod unique;
 pub use breach::Breaches;
 pub use carry::Carry;
 pub use change::{Action, Change, Clash, Write};
-pub use clash::{
-    Claim, Concession, FirstStep, Settlement, UniqueColumn, is_named_like_number, is_named_like_reference, tied_groups,
-};
+pub use clash::{Claim, Concession, FirstStep, Settlement, UniqueColumn, tied_groups};
 pub use conflict::{ConflictKind, RowConflict};
 pub use cut::{Carried, Cut};
 pub use history::{History, Patch};

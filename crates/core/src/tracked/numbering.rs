@@ -64,6 +64,10 @@ pub struct Interleaving {
     pub last: i64,
     /// The number of remainders.
     pub sites: u32,
+    /// True if site 0 draws the key 1, site 1 the key 2, and so on. Otherwise a site's number is its remainder. A
+    /// definition says that by the name of its member.
+    #[serde(skip)]
+    pub is_from_one: bool,
 }
 
 impl Interleaving {
@@ -81,7 +85,7 @@ impl Interleaving {
 
     /// Returns the number of the site that draws a key; None for one that is not interleaved.
     pub fn number_of(self, key: i64) -> Option<u32> {
-        (self.floor < key && key <= self.last).then(|| (key % self.step()) as u32)
+        (self.floor < key && key <= self.last).then(|| ((key - i64::from(self.is_from_one)) % self.step()) as u32)
     }
 
     /// Returns true if sites should go on in blocks from this key on.
@@ -112,7 +116,8 @@ impl Stride {
     /// Returns the site's first key after this one. It may lie beyond the last.
     pub fn after(self, key: i64) -> i64 {
         let from = key.clamp(self.keys.floor, self.keys.last) + 1;
-        from + (i64::from(self.number) - from).rem_euclid(self.keys.step())
+        let remainder = i64::from(self.number) + i64::from(self.keys.is_from_one);
+        from + (remainder - from).rem_euclid(self.keys.step())
     }
 
     /// Returns the arguments of a `setval` after which the site's next key is the first after this one.
@@ -195,8 +200,11 @@ mod tests {
 
     #[test]
     fn sequence_is_set_to_give_the_next_own_key() {
-        let keys = Interleaving { floor: 5, last: 40, sites: 4 };
-        for (stride, key) in (0..4).flat_map(|number| (-2..45).map(move |key| (keys.stride(number).unwrap(), key))) {
+        let used = Interleaving { floor: 5, last: 40, sites: 4, is_from_one: false };
+        let unused = Interleaving { floor: 0, is_from_one: true, ..used };
+        assert_eq!([0, 1, 2, 3].map(|number| unused.stride(number).unwrap().after(0)), [1, 2, 3, 4]);
+        let strides = [used, unused].into_iter().flat_map(|keys| (0..4).filter_map(move |number| keys.stride(number)));
+        for (stride, key) in strides.flat_map(|stride| (-2..45).map(move |key| (stride, key))) {
             let (value, is_called) = stride.setting_after(key);
             let next = Some(if is_called { value + 4 } else { value }).filter(|next| *next <= 40);
             assert!(stride.has(value));

@@ -2,7 +2,8 @@
 //!
 //! A call names columns by their names, a definition by their properties.
 //!
-//! Invariant: whatever divides numbers among sites stays once it is set, since sites that are cut off rely on it.
+//! Invariant: whatever divides numbers among sites stays once another site has joined, since sites that are cut off
+//! rely on it.
 
 use std::collections::BTreeMap;
 
@@ -240,6 +241,27 @@ impl TableOptions {
         TableOptions { sites, range: all.has_ranges().then(|| all.range_size()).or(all.range), ..all }
     }
 
+    /// Like [`TableOptions::after`], where the earlier options fix nothing. Only an empty list ends `sequences`.
+    #[must_use]
+    pub fn instead_of(self, earlier: &TableOptions) -> TableOptions {
+        let ends_sequences = self.sequences.as_ref().is_some_and(Vec::is_empty);
+        let sequences = united(&earlier.sequences, &self.sequences).filter(|_| !ends_sequences);
+        let all = self.or(earlier);
+        TableOptions { series: united(&all.series, &None), sequences, ..all }.after(&TableOptions::default())
+    }
+
+    /// Returns the names of the options that are set, and stay once another site has joined.
+    pub fn lasting(&self) -> Vec<&'static str> {
+        let all = [
+            (self.is_interleaved(), "keys"),
+            (self.sites.is_some(), "sites"),
+            (!listed(&self.sequences).is_empty(), "sequences"),
+            (!listed(&self.series).is_empty(), "series"),
+            (self.range.is_some(), "range"),
+        ];
+        all.into_iter().filter_map(|(is_set, name)| is_set.then_some(name)).collect()
+    }
+
     /// Returns the name of an option that these would change, although earlier ones have fixed it.
     pub fn contradiction(&self, earlier: &TableOptions) -> Option<&'static str> {
         let held = self.clone().after(earlier);
@@ -250,6 +272,7 @@ impl TableOptions {
             (wanted.sites != held.sites, "sites"),
             (wanted.range != held.range, "range"),
             (drops_series, "series"),
+            (self.sequences.as_ref().is_some_and(Vec::is_empty) && !listed(&held.sequences).is_empty(), "sequences"),
         ];
         faults.into_iter().find_map(|(applies, name)| applies.then_some(name))
     }
@@ -339,6 +362,15 @@ mod tests {
         assert_eq!(later.contradiction(&first), Some("keys"));
         assert_eq!(later.after(&first), options(held));
         assert_eq!(options("{}").after(&first), first);
+    }
+
+    #[test]
+    fn taking_one_option_back_keeps_the_others() {
+        let first = options(r#"{"keys": "interleaved", "series": ["a"], "sequences": ["x"], "home": "hub"}"#);
+        let held = r#"{"keys": "interleaved", "sites": 3, "range": 1000000, "sequences": ["x", "y"], "home": "hub"}"#;
+        assert_eq!(options(r#"{"sites": 3, "series": [], "sequences": ["y"]}"#).instead_of(&first), options(held));
+        let none = options(r#"{"sequences": []}"#);
+        assert_eq!((none.contradiction(&first), none.clone().instead_of(&first).sequences), (Some("sequences"), None));
     }
 
     #[test]

@@ -134,37 +134,6 @@ impl TableFacts {
     }
 }
 
-/// Returns true if the name of a numeric column suggests that programs add to it.
-pub fn is_counter(column: &str) -> bool {
-    const NAMES: [&str; 8] = ["balance", "hits", "lock_version", "num_in_stock", "on_hand", "stock", "views", "votes"];
-    NAMES.contains(&column) || column.ends_with("_count") || column.ends_with("_counter")
-}
-
-/// Returns what a table's name suggests that it holds, if that would belong to one installation.
-pub fn local_content(table: &str) -> Option<&'static str> {
-    let table = table.to_lowercase();
-    let name = table.strip_suffix('s').unwrap_or(&table);
-    let last_word = name.rsplit('_').next().unwrap_or(name);
-    let is_version = table == "version" || ["schema_version", "db_version", "schema_info", "updatelog"].contains(&name);
-    match last_word {
-        _ if is_version || last_word == "migration" => Some("the version of the schema"),
-        "job" | "queue" | "cron" => Some("jobs, which would run at every site"),
-        "session" => Some("login sessions"),
-        "lock" => Some("locks"),
-        _ => name.contains("cache").then_some("a cache"),
-    }
-}
-
-/// Returns the columns that give a row's place in a tree relative to its neighbours, as numbered paths and nested sets
-/// do.
-pub fn tree_columns(has_column: impl Fn(&str) -> bool) -> Option<[&'static str; 2]> {
-    const PAIRS: [[&str; 2]; 3] = [["path", "numchild"], ["lft", "rght"], ["lft", "rgt"]];
-    PAIRS
-        .into_iter()
-        .chain(has_column("parent").then_some(["left", "right"]))
-        .find(|pair| pair.iter().all(|column| has_column(column)))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

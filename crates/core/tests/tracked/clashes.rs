@@ -3,9 +3,8 @@
 use std::collections::BTreeSet;
 
 use gundb_core::Json;
-use gundb_core::tracked::{
-    Concession, INSERTED, Settlement, UPDATED, UniqueColumn, is_named_like_reference, tied_groups,
-};
+use gundb_core::tracked::names::is_named_like_reference;
+use gundb_core::tracked::{Concession, INSERTED, Settlement, UPDATED, UniqueColumn, tied_groups};
 use serde_json::json;
 
 use super::network::{Network, PARIS, TOKYO};
@@ -142,7 +141,7 @@ fn columns_are_tied_by_way_of_a_third() {
 
 #[test]
 fn only_a_tables_own_numbers_are_named_like_running_numbers() {
-    use gundb_core::tracked::is_named_like_number;
+    use gundb_core::tracked::names::is_named_like_number;
     for column in ["no", "Position", "line_no", "lineNumber", "invoice_number", "sort_order", "receipt_no"] {
         assert!(is_named_like_number("invoices", column), "{column}");
     }
