@@ -24,7 +24,7 @@ ANALYZE;
 SQL
 
 SECONDS=0
-sums=$("${GUNDB_BINARY-target/binary/gundb}" --store "postgres:///postgres?host=$PGHOST&port=$PGPORT&user=$PGUSER" table advise public | grep -c 'is a sum')
+sums=$("${GUNDB_BINARY-target/binary/gundb}" --store "postgres:///postgres?host=$PGHOST&port=$PGPORT&user=$PGUSER" table advise public | grep -c '"sum"')
 seconds=$SECONDS SECONDS=0
 pg_dump --data-only --schema=tracked >/dev/null
 ((seconds <= 60 && sums == 500)) && verdict=met || verdict='NOT MET'

@@ -4,6 +4,7 @@
 #   two-sites.sh [NAME ...]                     gitea, mediawiki, redmine, gnuhealth, oscar, pgbench; by default all
 #   two-sites.sh --without-profile [NAME ...]   shows what goes wrong without options, and counts the overlaps
 #   two-sites.sh --one-database [NAME ...]      tests the test: both web servers use one database, without gundb
+#   two-sites.sh --advice [NAME ...]            a day at one site, then its advice: unanswered, and answered as by the profile
 #   two-sites.sh NAME-follows ...               oscar, redmine, gnuhealth: the branch starts empty; only the hub migrates
 #   two-sites.sh oscar-follows-by-stick         the same without a line, and with PostgreSQL 18 at the branch
 #

@@ -18,6 +18,14 @@ SHOP = """
     CREATE TABLE django_session (session_key text PRIMARY KEY, session_data text);
 """
 TRACK = """SELECT count(*) FROM gundb.track_schema(options => '{"product": {"sum": ["on_hand"]}}')"""
+LIBRARY = """
+    CREATE TABLE book (id serial PRIMARY KEY, title text, last_copy int);
+    CREATE TABLE fine (id serial PRIMARY KEY, branch text, reason text, state text DEFAULT 'open');
+    CREATE TABLE payment (id serial PRIMARY KEY, fine int REFERENCES fine, cents int);
+    INSERT INTO fine (branch, reason) VALUES ('north', 'Late by a week'), ('south', 'Torn cover');
+    SELECT count(*) FROM gundb.track_schema(options => '{"*": {"scope": "branch", "keys": "interleaved"},
+        "book": {"scope": false, "home": "hub", "series": ["last_copy"]}, "fine": {"tied": [["reason", "state"]]}}')
+"""
 TAKINGS = """
     SELECT line->>'sku' AS sku, sum((line->>'qty')::int) AS sold,
            sum((line->>'qty')::int * (line->>'price')::numeric) AS total
@@ -227,6 +235,37 @@ def usual(home: Path) -> Scene:
     scene.pages["action-dangerous"] = "/action?do=forget&key=C-21"
     hub.answers("SELECT count(*) FROM gundb.site_status WHERE through = 'south'", "2")
     scene.sell()
+    return scene
+
+
+def decisions(home: Path) -> Scene:
+    """A library with two branches that follow its schema: a fine that was paid twice, and a step that fails."""
+    scene, owner = Scene(home), f"library_{uuid.uuid4().hex[:8]}"
+    hub, branches = scene.hub, [Site(name, "15", home) for name in ["north", "south"]]
+    hub.sql(f"CREATE ROLE {owner}; GRANT ALL ON SCHEMA public TO {owner}; SELECT gundb.grant_admin('{owner}')")
+    hub.sql(f"SET ROLE {owner}; {LIBRARY}")
+    for branch in branches:
+        address = f"postgres://{hub.server}/{hub.database}"
+        code = hub.gundb("invite", branch.name, "--schema", "--scope", branch.name, "--address", address)
+        branch.gundb("join", code, "--owner", owner, "--follow")
+    north = branches[0]
+    north.answers("SELECT bool_and(keys_left > 0) FROM gundb.key_block", "t")
+    north.sql("SELECT gundb.pause_peer('hub')")
+    north.answers("SELECT state FROM gundb.peer_status", "paused")
+    for site in [north, hub]:
+        site.sql("UPDATE fine SET state = 'paid' WHERE id = 1; INSERT INTO payment (fine, cents) VALUES (1, 150)")
+    north.sql("SELECT gundb.resume_peer('hub')")
+    scene.sync(north, hub)
+    for branch in branches:
+        branch.sql("SELECT gundb.pause_peer('hub')")
+        branch.answers("SELECT state FROM gundb.peer_status", "paused")
+        branch.sql(f"INSERT INTO fine (branch, reason) VALUES ('{branch.name}', NULL)")
+    hub.sql(f"SET ROLE {owner}; SELECT gundb.migrate('ALTER TABLE fine ALTER reason SET NOT NULL')")
+    for branch in branches:
+        branch.sql("SELECT gundb.resume_peer('hub')")
+    hub.answers("SELECT count(*) FROM gundb.site_status WHERE problems ~ 'schema' AND state <> 'here'", "2")
+    scene.pages = {name: scene.pages[name] for name in ["sites", "tables", "conflicts", "streams"]}
+    scene.pages |= {"row": "/row?table=fine&key=1", "rows": "/rows?table=fine", "site": "/site?name=north"}
     return scene
 
 

@@ -29,7 +29,9 @@ def photograph(browser: Browser, path: Path) -> list[str]:
     return faults
 
 
-@pytest.mark.parametrize("build", [scenes.empty, scenes.usual, scenes.sixty, scenes.overfull, scenes.edge])
+@pytest.mark.parametrize(
+    "build", [scenes.empty, scenes.usual, scenes.decisions, scenes.sixty, scenes.overfull, scenes.edge]
+)
 def test_pages_are_photographed(build: Callable[[Path], scenes.Scene], tmp_path: Path) -> None:
     folder = Path(os.environ["GUNDB_SCREENSHOTS"], build.__name__)
     folder.mkdir(parents=True, exist_ok=True)

@@ -24,6 +24,12 @@ DAYS: dict[str, type[Day[Any]]] = {
     "gnuhealth-follows": upgrades.GnuHealthUpgrade,
 }
 
+MODES = {
+    "--without-profile": [Mode.WITHOUT_PROFILE],
+    "--one-database": [Mode.ONE_DATABASE],
+    "--advice": [Mode.ALONE, Mode.ADVICE, Mode.ANSWERED_ADVICE],
+}
+
 
 def passes(name: str, bench: Bench, mode: Mode) -> bool:
     with bench.lab() as lab:
@@ -43,13 +49,14 @@ def passes(name: str, bench: Bench, mode: Mode) -> bool:
 def main() -> int:
     parser = argparse.ArgumentParser("tests/two-sites.sh", description=__doc__)
     parser.add_argument("names", nargs="+", choices=[*DAYS, "pgbench"])
-    parser.add_argument("--without-profile", dest="mode", action="store_const", const=Mode.WITHOUT_PROFILE)
-    parser.add_argument("--one-database", dest="mode", action="store_const", const=Mode.ONE_DATABASE)
+    for flag, modes in MODES.items():
+        parser.add_argument(flag, dest="modes", action="store_const", const=modes)
     parser.add_argument("--home", type=Path, required=True, help=argparse.SUPPRESS)
     parser.add_argument("--program", type=Path, required=True, help=argparse.SUPPRESS)
     arguments = parser.parse_args()
     bench = Bench(arguments.home, arguments.program.resolve(), is_full=False)
-    failed = [name for name in arguments.names if not passes(name, bench, arguments.mode or Mode.PROFILE)]
+    modes = arguments.modes or [Mode.PROFILE]
+    failed = [name for name in arguments.names if not all(passes(name, bench, mode) for mode in modes)]
     print(f"FAILED: {', '.join(failed)}. The logs are in {CACHE}." if failed else "All passed.")
     return 1 if failed else 0
 

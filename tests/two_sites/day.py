@@ -11,6 +11,7 @@ from typing import Any, Generic, TypeVar
 
 from load.bench import Lab
 from storm.server import holds_within
+from two_sites import advice
 from two_sites.application import Application, Refused
 from two_sites.sites import Mode, Sites, alarms, conflicts
 
@@ -65,6 +66,10 @@ class Day(ABC, Generic[App]):
             app.start()
             self.sites.sync()
         self.prepare()
+        if self.mode == Mode.ADVICE:
+            self.take_turns(self.hub, self.hub, self.hub)
+            self.expect(self.branch, "tables with other values than at the hub", self.sites.differing_tables(), [])
+            return self.say(f"{self.failures} failures with no question answered")
         with self.phase("connected, in turns"):
             self.take_turns(self.branch, self.hub)
         with self.phase("connected, at the same time"), ThreadPoolExecutor() as pool:
@@ -83,7 +88,9 @@ class Day(ABC, Generic[App]):
         if self.sites.is_shared:
             self.sites.await_rules(checked_after=evening)
             self.expect_no_alarm()
-        if self.mode == Mode.PROFILE:
+        if self.mode == Mode.ALONE:
+            advice.advised(self.application.name).write_text(self.sites.advise())
+        if self.mode in (Mode.PROFILE, Mode.ANSWERED_ADVICE):
             self.say("real conflicts")
             self.conflict()
             self.say("\n    ".join(["health at the hub:", *alarms(self.sites.hub)]))

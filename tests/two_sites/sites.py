@@ -10,6 +10,7 @@ from pathlib import Path
 
 from load.bench import Lab, Server
 from storm.production.world import ask
+from two_sites import advice
 from two_sites.application import CACHE, Application
 
 OWNER = "CREATE ROLE app LOGIN; ALTER DATABASE postgres OWNER TO app"
@@ -25,6 +26,10 @@ class Mode(Enum):
     PROFILE = auto()
     WITHOUT_PROFILE = auto()
     ONE_DATABASE = auto()
+    # One database whose tables are tracked, so that advice has a history.
+    ALONE = auto()
+    ADVICE = auto()
+    ANSWERED_ADVICE = auto()
 
 
 def client(server: Server, program: str, *arguments: str, text: str = "") -> str:
@@ -48,24 +53,46 @@ def installed(lab: Lab, application: type[Application]) -> str:
     return dump.read_text()
 
 
+def profile_of(name: str, mode: Mode) -> Path | None:
+    if mode == Mode.ALONE:
+        return advice.first(name)
+    if mode == Mode.ADVICE:
+        return advice.advised(name)
+    if mode == Mode.ANSWERED_ADVICE:
+        return advice.answered(name)
+    return Path(f"profiles/{name}.json").resolve() if mode == Mode.PROFILE else None
+
+
 class Sites:
     def __init__(self, lab: Lab, application: type[Application], mode: Mode) -> None:
         dump = installed(lab, application)
-        self.is_shared = mode != Mode.ONE_DATABASE
-        self.hub = self.branch = lab.site("hub") if self.is_shared else lab.server("hub")
+        self.is_shared = mode not in (Mode.ONE_DATABASE, Mode.ALONE)
+        self.hub = self.branch = lab.server("hub") if mode == Mode.ONE_DATABASE else lab.site("hub")
         self.hub(OWNER)
         restore(self.hub, dump)
         self.lab = lab
         self.schema = application.schema
-        self.profile = Path(f"profiles/{application.name}.json").resolve() if mode == Mode.PROFILE else None
+        self.profile = profile_of(application.name, mode)
+        self.skips_unfit = mode in (Mode.PROFILE, Mode.ANSWERED_ADVICE)
         if self.is_shared:
             self.join()
+        elif mode == Mode.ALONE:
+            self.begin()
+
+    def advise(self) -> str:
+        return self.lab.gundb(self.hub.url, "table", "advise", self.schema, "--notes")
+
+    def differing_tables(self) -> list[str]:
+        """Returns the shared tables in which the two sites show other values."""
+        tables = ask(self.hub.connection, 'SELECT "table"::text FROM gundb.tracked_table')
+        digest = "SELECT md5(string_agg(md5(r::text), '' ORDER BY md5(r::text))) FROM {} r"
+        return [table for table in tables if self.hub(digest.format(table)) != self.branch(digest.format(table))]
 
     def share(self, site: Server, *options: str) -> list[dict[str, str]]:
         """Returns the result for each table. With a profile, only a dry run may refuse one."""
         profile = [f"--profile={self.profile}"] if self.profile else []
         command = ("table", "share", self.schema, "--json", *profile, *options)
-        lines = self.lab.gundb(site.url, *command, may_fail="--dry-run" in options or not profile)
+        lines = self.lab.gundb(site.url, *command, may_fail="--dry-run" in options or not self.skips_unfit)
         return [row for row in map(json.loads, lines.splitlines()) if "result" in row]
 
     def begin(self) -> list[str]:

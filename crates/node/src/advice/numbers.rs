@@ -2,12 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use gundb_core::tracked::is_named_like_reference;
-use gundb_core::tracked::schema::is_counter;
+use gundb_core::tracked::names::{has_word, is_counter, is_named_like_number, is_named_like_reference, words};
 
 use crate::advice::history::{Step, TIMES_MIN};
-use crate::advice::references::{is_reference, parent_of};
-use crate::advice::schema::{Column, Schema, Table};
+use crate::advice::references::{is_reference, named_parent};
+use crate::advice::schema::{Schema, Table};
 
 /// Words in the names of numbers that count things, and of those that are set rather than added to.
 const COUNTING: [&str; 12] =
@@ -67,23 +66,32 @@ impl<'a> Numbers<'a> {
 
     pub fn judge(&self, table: &Table, number: usize, steps: &[Step]) -> Option<Verdict> {
         let column = &table.columns[number];
-        let is_time = steps.iter().all(|step| step.after > 1e9);
-        if table.is_unique(&column.name) || column.parent.is_some() || is_time {
+        if table.is_unique(&column.name) || column.parent.is_some() || column.has_sequence {
+            return None;
+        }
+        let counts = is_named_like_count(&column.name);
+        let is_free = column.is_exact && !column.is_tied && (counts || !is_named_like_choice(&column.name));
+        if steps.is_empty() {
+            return (is_free && is_surely_count(table, &column.name)).then_some(Verdict::Sum);
+        }
+        if steps.iter().all(|step| step.after > 1e9) {
+            // It is a time.
             return None;
         }
         let of = |(table, column): &Place| &self.schema.tables[*table].columns[*column];
-        let counts =
-            is_counter(&column.name) || has_word(column, &COUNTING) && !has_word(column, &["next", "last", "max"]);
         let mut takers = [self.takers(steps, |step| step.after), self.takers(steps, |step| step.before)].concat();
         let points_to_new_row = takers.iter().any(|place| of(place).has_sequence) && !counts;
         takers.retain(|place| !of(place).has_sequence && of(place).parent.is_none());
         takers.sort_by_key(|place| !self.schema.tables[place.0].is_unique(&of(place).name));
         let is_pointer = points_to_new_row && takers.iter().all(|place| is_named_like_reference(&of(place).name));
-        let rises = steps.iter().all(|step| step.after > step.before);
-        let is_free = column.is_exact && !column.is_tied && (counts || !has_word(column, &CHOSEN));
         let is_small = steps.len() >= TIMES_MIN && steps.iter().all(|step| (step.after - step.before).abs() <= SMALL);
-        let is_by_one = is_small && steps.iter().all(|step| (step.after - step.before).abs() == 1.0);
         let is_flag = steps.iter().all(|step| step.before + step.after == steps[0].before + steps[0].after);
+        // A counter rises evenly. A reference jumps, and a flag makes the same step in each row.
+        let is_even =
+            |step: &&Step| step.after - step.before == steps[steps.len() - 1].after - steps[steps.len() - 1].before;
+        let rises = steps.iter().all(|step| step.after > step.before)
+            && steps.iter().filter(is_even).count() * 5 >= steps.len() * 4
+            && !is_flag;
         let is_booked = || !self.takers(steps, |step| step.after - step.before).is_empty();
         match takers.first() {
             _ if is_pointer => None,
@@ -91,8 +99,8 @@ impl<'a> Numbers<'a> {
                 Some(Verdict::Series(*taker))
             }
             _ if is_named_like_reference(&column.name) => None,
-            _ if !counts && (is_reference(column) || parent_of(self.schema, table, number).is_some()) => None,
-            _ if is_free && (counts || !is_flag && (is_by_one || is_booked())) => Some(Verdict::Sum),
+            _ if !counts && (is_reference(column) || named_parent(self.schema, table, column).is_some()) => None,
+            _ if is_free && (counts || !is_flag && is_booked()) => Some(Verdict::Sum),
             _ if is_free && !is_flag && is_small => Some(Verdict::Unclear),
             _ => (counts || !is_flag && is_booked()).then_some(Verdict::Computed),
         }
@@ -103,6 +111,16 @@ fn rounded(number: f64) -> u64 {
     (number.abs() * 1_000.0).round() as u64
 }
 
-pub fn has_word(column: &Column, words: &[&str]) -> bool {
-    column.name.to_lowercase().split('_').any(|word| words.contains(&word))
+pub fn is_named_like_count(column: &str) -> bool {
+    is_counter(column) || has_word(column, &COUNTING) && !has_word(column, &["next", "last", "max"])
+}
+
+pub fn is_named_like_choice(column: &str) -> bool {
+    has_word(column, &CHOSEN)
+}
+
+/// Returns true if the name alone is reason to ask, although the number has never changed.
+fn is_surely_count(table: &Table, column: &str) -> bool {
+    let counts_things = matches!(&words(column)[..], [first, _, ..] if ["num", "nb"].contains(&first.as_str()));
+    is_counter(column) || counts_things && is_named_like_count(column) && !is_named_like_number(&table.name, column)
 }

@@ -2,15 +2,19 @@
 
 use std::collections::BTreeMap;
 
+use gundb_core::quantity;
+use gundb_core::tracked::names::snake_case;
 use gundb_core::tracked::options::TableOptions;
 use serde::Deserialize;
 
 use crate::advice::history::{Event, History};
 use crate::error::{Error, Kind, Result};
-use crate::site::postgres::connection::{Connection, Value, rubbish};
+use crate::site::postgres::connection::{Connection, Value, quoted, rubbish};
 
 /// Newest events that are read of each table.
 const EVENTS_MAX: usize = 1_000;
+/// Rows of each table that are counted, and against which a rule is tried.
+const ROWS_MAX: u64 = 100_000;
 
 pub struct Schema {
     /// Name of this site.
@@ -25,6 +29,14 @@ pub struct Schema {
 #[derive(Deserialize)]
 pub struct Table {
     pub name: String,
+    #[serde(skip)]
+    pub snake_name: String,
+    /// Its name as SQL writes it.
+    label: String,
+    is_readable: bool,
+    /// The number of its rows, up to one more than [`ROWS_MAX`]. None if the role may not read them.
+    #[serde(skip)]
+    pub rows: Option<u64>,
     /// None if it is not tracked.
     pub options: Option<TableOptions>,
     pub columns: Vec<Column>,
@@ -39,6 +51,9 @@ pub struct Table {
     properties: Option<BTreeMap<String, String>>,
     #[serde(skip)]
     pub history: History,
+    /// The reason why the dry run refuses it, if that has no fix.
+    #[serde(skip)]
+    pub refusal: Option<String>,
     /// The warnings of the dry run.
     #[serde(skip)]
     pub warnings: Vec<String>,
@@ -49,6 +64,7 @@ pub struct Column {
     pub name: String,
     /// Name of its type in `pg_type`, seen through a domain.
     pub kind: String,
+    pub is_number: bool,
     /// True for an integer, or a numeric with a scale.
     pub is_exact: bool,
     pub has_sequence: bool,
@@ -56,6 +72,13 @@ pub struct Column {
     pub parent: Option<(String, bool)>,
     /// True if a CHECK names it with other columns.
     pub is_tied: bool,
+}
+
+/// A rule that the newest events suggest.
+#[derive(Clone, Copy)]
+pub enum Rule<'a> {
+    Reference { table: &'a Table, column: &'a Column, parent: &'a Table },
+    Unique { table: &'a Table, columns: &'a [String] },
 }
 
 pub struct TableName {
@@ -66,12 +89,13 @@ pub struct TableName {
 
 const TABLE: &str = "
     SELECT json_build_object(
-        'name', c.relname, 'options', gundb.table_options(c.oid),
+        'name', c.relname, 'label', c.oid::regclass::text, 'options', gundb.table_options(c.oid),
+        'is_readable', has_table_privilege(c.oid, 'SELECT'),
         'history_table', coalesce(
             (SELECT format('(SELECT id, site, xact, hlc, type, substr(key, %s) AS key, data, meta FROM ONLY %s WHERE key ^@ %L) s',
                            length($2::text) + 2, t.relid::regclass, $2 || '/')
-               FROM gundb.scope s JOIN gundb.stream_table t ON t.name = s.stream
-              WHERE c.oid = ANY (s.tables::regclass[]) ORDER BY s.events DESC LIMIT 1),
+               FROM gundb.definition d JOIN gundb.stream_table t ON t.name ^@ (d.data->>'group' || '/')
+              WHERE d.key = $2 AND d.type = 'TableScoped' ORDER BY pg_relation_size(t.relid) DESC LIMIT 1),
             (SELECT 'ONLY ' || s.relid::regclass::text FROM gundb.stream_table s WHERE s.name = $2)),
         'properties', (SELECT d.data->'columns' FROM gundb.definition d
                         WHERE d.key = $2 AND d.type = 'TableTracked' AND d.site = (SELECT gundb.site_id()) ORDER BY d.hlc DESC LIMIT 1),
@@ -79,7 +103,7 @@ const TABLE: &str = "
         'key', coalesce(i.keys->0, '[]'), 'unique', coalesce(i.others, '[]'),
         'columns', ARRAY(
             SELECT json_build_object(
-                'name', a.attname, 'kind', t.typname,
+                'name', a.attname, 'kind', t.typname, 'is_number', t.typcategory = 'N',
                 'is_exact', t.typname IN ('int2', 'int4', 'int8') OR t.typname = 'numeric' AND a.atttypmod > 0,
                 'has_sequence', a.attname IN (SELECT s.column FROM gundb.table_sequences($1::regclass) s),
                 'parent', (SELECT json_build_array(p.relname, NOT x.indisprimary)
@@ -123,7 +147,8 @@ pub fn table_names(connection: &Connection, schema: &str) -> Result<Vec<TableNam
 
 impl Schema {
     pub fn read(connection: &Connection, schema: &str) -> Result<Schema> {
-        let dry_run = "SELECT r.table::text, t.stream, r.why FROM gundb.track_schema($1, dry_run => true) r
+        let dry_run = "SELECT r.table::text, t.stream, r.why, (r.result = 'refused' AND r.fix IS NULL)::text
+                         FROM gundb.track_schema($1, dry_run => true) r
                          LEFT JOIN gundb.tracked_table t USING (\"table\") WHERE r.result <> 'local' ORDER BY 1";
         let rows = connection.rows(dry_run, &[Value::Text(schema)])?;
         if !rows.iter().any(|row| row.optional(1).is_ok_and(|stream| stream.is_some())) {
@@ -137,12 +162,47 @@ impl Schema {
             let described = connection.row(TABLE, &[Value::Text(row.text(0)?), Value::Maybe(row.optional(1)?)])?;
             let mut table: Table = serde_json::from_str(described.text(0)?).map_err(rubbish)?;
             table.warnings.extend(row.optional(2)?.into_iter().flat_map(|why| why.split("; ")).map(str::to_owned));
+            table.refusal = row.owned(2)?.filter(|_| row.is(3).is_ok_and(|is_refused| is_refused));
+            table.snake_name = snake_case(&table.name);
+            let count = format!("SELECT count(*)::text FROM (SELECT FROM {} LIMIT {ROWS_MAX} + 1) r", table.label);
+            table.rows = table.is_readable.then(|| connection.value(&count, &[])).transpose()?;
             table.read_history(connection)?;
             tables.push(table);
         }
         let facts = connection.row(SCHEMA, &[Value::Text(schema)])?;
         let (site, skip, free_sequences): (_, Option<_>, _) = serde_json::from_str(facts.text(0)?).map_err(rubbish)?;
         Ok(Schema { site, skip: skip.unwrap_or_default(), free_sequences, tables })
+    }
+}
+
+impl Rule<'_> {
+    /// Returns true if the rows of its table keep to it, as the option that declares it would judge them.
+    pub fn holds(self, connection: &Connection) -> Result<bool> {
+        let breaches = match self {
+            Rule::Reference { table, column, parent } if table.is_readable && parent.is_readable => {
+                let (name, key) = (quoted(&column.name), quoted(&parent.key.concat()));
+                let is_set = if column.is_exact { " > 0" } else { "::text <> ''" };
+                format!(
+                    "SELECT FROM (SELECT {name} FROM {} LIMIT {ROWS_MAX}) c
+                      WHERE c.{name}{is_set} AND NOT EXISTS (SELECT FROM {} p WHERE p.{key} = c.{name})",
+                    table.label, parent.label
+                )
+            }
+            Rule::Unique { table, columns } if table.is_readable => {
+                let list = Vec::from_iter(columns.iter().map(|name| quoted(name))).join(", ");
+                format!(
+                    "SELECT FROM (SELECT {list} FROM {} WHERE ROW({list}) IS NOT NULL LIMIT {ROWS_MAX}) c
+                      GROUP BY {list} HAVING count(*) > 1",
+                    table.label
+                )
+            }
+            _ => return Ok(false),
+        };
+        match connection.value(&format!("SELECT (NOT EXISTS ({breaches}))::text"), &[]) {
+            // The type of a column has no equality.
+            Err(error) if error.sqlstate.as_deref() == Some("42883") => Ok(false),
+            holds => holds,
+        }
     }
 }
 
@@ -171,6 +231,34 @@ impl Table {
         })?;
         self.history = History::of(events, &properties);
         Ok(())
+    }
+
+    /// Returns the number of the only column of its key.
+    pub fn key_column(&self) -> Option<usize> {
+        self.columns.iter().position(|column| matches!(&self.key[..], [only] if *only == column.name))
+    }
+
+    pub fn gets_null_in_clash(&self, column: &Column) -> bool {
+        let fate = format!("gets NULL in \"{}\"", column.name);
+        self.warnings.iter().any(|warning| warning.ends_with(&fate))
+    }
+
+    /// Returns words such as `9 rows`.
+    pub fn rows_text(&self) -> String {
+        match self.rows {
+            Some(rows) if rows > ROWS_MAX => format!("more than {}", quantity(ROWS_MAX, "row")),
+            Some(rows) => quantity(rows, "row"),
+            None => "rows".to_owned(),
+        }
+    }
+
+    /// Returns words such as `all 9 rows`.
+    pub fn all_rows_text(&self) -> String {
+        match self.rows {
+            Some(1) => "its only row".to_owned(),
+            Some(rows @ 2..=ROWS_MAX) => format!("all {}", quantity(rows, "row")),
+            _ => "all rows".to_owned(),
+        }
     }
 
     pub fn is_unique(&self, column: &str) -> bool {

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::quantity;
+use gundb_core::tracked::names::snake_case;
 
 use crate::advice::schema::{Column, Schema, Table};
 
@@ -32,7 +33,7 @@ pub fn note(schema: &Schema) -> Option<String> {
 }
 
 fn names_place(column: &Column) -> bool {
-    let name = column.name.to_lowercase();
+    let name = snake_case(&column.name);
     let stem = ["_id", "id", "_code"].iter().find_map(|ending| name.strip_suffix(ending)).unwrap_or(&name);
     TYPES.contains(&column.kind.as_str()) && PLACES.split(' ').any(|place| place == stem)
 }

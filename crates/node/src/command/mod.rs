@@ -32,6 +32,7 @@ mod peers;
 mod pending;
 mod progress;
 mod read;
+mod read_copy;
 mod restamp;
 mod retention;
 mod revert;

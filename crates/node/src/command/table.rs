@@ -1,13 +1,16 @@
 //! `gundb table share` and `advise`
 
+use std::collections::BTreeMap;
+
 use gundb_core::quantity;
 use gundb_core::sync::filter::Filter;
+use gundb_core::tracked::options::Scope;
 use gundb_core::tracked::schema::is_skipped;
 use serde_json::json;
 
 use crate::advice::{self, Profile};
-use crate::command::Context;
 use crate::command::text::text_of;
+use crate::command::{Context, warn};
 use crate::error::{Error, Kind, Result};
 use crate::site::postgres::connection::{Connection, Record, Value};
 
@@ -15,10 +18,13 @@ use crate::site::postgres::connection::{Connection, Record, Value};
 pub enum Table {
     /// Track the tables of a schema; run it at each site, and after each migration
     Share(Share),
-    /// Print a profile for a schema, with the evidence that the newest events of its tables give
+    /// Print a profile for a schema, with the questions that the newest events of its tables raise
     Advise {
         /// Name of the schema
         schema: String,
+        /// Add the notes on single tables, which need no answer
+        #[arg(long)]
+        notes: bool,
     },
 }
 
@@ -61,8 +67,13 @@ impl Table {
         let connection = connect(context)?;
         match self {
             Table::Share(share) => share.run(context, &connection),
-            Table::Advise { schema } => {
-                let profile = advice::advise(&advice::Schema::read(&connection, &schema)?);
+            Table::Advise { schema, notes } => {
+                let schema = advice::Schema::read(&connection, &schema)?;
+                let profile = advice::advise(&schema, &|rule| rule.holds(&connection), notes)?;
+                if let [first, ..] = &profile.questions[..] {
+                    let questions = quantity(profile.questions.len() as u64, "question");
+                    context.note(&format!("the profile has {questions} for you. The gravest: {}", first.ask));
+                }
                 context.out.tell(json!(profile), profile)
             }
         }
@@ -92,7 +103,12 @@ impl Share {
         let rows = rows.iter().map(cells).collect::<Result<Vec<Vec<_>>>>()?;
         context.out.table(&["table", "result", "why", "fix"], &rows)?;
         context.out.flush()?;
-        connection.warnings().iter().for_each(|warning| context.warn(warning));
+        for warning in connection.warnings_with_hints() {
+            match &warning.hint {
+                Some(hint) => warn(context, &warning.message, hint),
+                None => context.warn(&warning.message),
+            }
+        }
         if !lacking.is_empty() {
             context.warn(&format!("the schema lacks these tables of the profile: {}", lacking.join(", ")));
         }
@@ -100,6 +116,12 @@ impl Share {
         untracked.iter().for_each(|it| {
             context.warn(&format!("table {} {verb} no longer tracked, since the profile skips it", it.label))
         });
+        for question in profile.questions.iter().filter(|question| question.is_open()) {
+            context.warn(&format!("left off, since it has no answer: {}", question.ask));
+        }
+        if rows.iter().any(|row| row.get(1).is_some_and(|result| result == "tracked")) {
+            warn_of_lasting(context, &profile);
+        }
         profile.notes.iter().for_each(|note| context.note(note));
         match rows.iter().filter(|row| row.get(1).is_some_and(|result| result == "refused")).count() as u64 {
             0 => Ok(()),
@@ -109,11 +131,28 @@ impl Share {
     }
 }
 
+/// Warns of each option that stays once another site has joined.
+fn warn_of_lasting(context: &Context, profile: &Profile) {
+    let mut tables = BTreeMap::<&str, Vec<&str>>::new();
+    for (table, options) in &profile.options {
+        options.lasting().into_iter().for_each(|option| tables.entry(option).or_default().push(table));
+    }
+    for (option, tables) in tables {
+        context.warn(&format!(
+            "option \"{option}\" of {} cannot be taken back once another site has joined",
+            tables.join(", ")
+        ));
+    }
+    if profile.options.values().any(|options| matches!(options.scope, Some(Scope::Column(_)))) {
+        context.warn("option \"scope\" cannot be taken back");
+    }
+}
+
 fn read_profile(name: &str) -> Result<Profile> {
     let hint = || format!("Give a file, or one of: {}.", Vec::from_iter(Profile::names()).join(", "));
     let text = match Profile::built_in(name) {
         Some(text) => text.to_owned(),
         None => text_of(name.as_ref()).map_err(|error| error.hint(hint()))?,
     };
-    serde_json::from_str(&text).map_err(|why| Error::new(Kind::Invalid, format!("{name} is no profile: {why}")))
+    Profile::parse(&text).map_err(|why| Error::new(Kind::Invalid, format!("{name} is no profile: {why}")))
 }

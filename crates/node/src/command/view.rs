@@ -8,6 +8,7 @@ use serde_json::json;
 
 use crate::command::kept::Kept;
 use crate::command::progress::Counted;
+use crate::command::read_copy;
 use crate::command::rows::Rows;
 use crate::command::text::{check_json, text_of, text_within};
 use crate::command::time::parse_time;
@@ -163,8 +164,12 @@ pub enum View {
 /// Returns a view. If a stream has its name, the error says so.
 fn find(site: &dyn Site, name: &str) -> Result<Arc<crate::view::View>> {
     site.view(name).or_else(|error| match site.streams()?.iter().any(|stream| stream.name == name) {
-        true => Err(Error::new(Kind::NotFound, format!("\"{name}\" is a stream, not a view"))
-            .hint(format!("gundb read {name} shows its events, and gundb view list the views."))),
+        true => Err(Error::new(Kind::NotFound, format!("\"{name}\" is a stream, not a view")).hint(
+            read_copy::hint(site, name)
+                .ok()
+                .flatten()
+                .unwrap_or_else(|| format!("gundb read {name} shows its events, and gundb view list the views.")),
+        )),
         false => Err(error),
     })
 }
@@ -175,7 +180,10 @@ impl View {
             View::Define { name, query, query_file, version, strict, local } => {
                 let query =
                     query_file.map_or(Ok(query.unwrap_or_default()), |file| text_within(&file, QUERY_BYTES_MAX))?;
-                let definition = Definition::of_query(&query, strict).map_err(invalid)?;
+                let definition = Definition::of_query(&query, strict).map_err(|why| {
+                    let hint = context.read().and_then(|site| read_copy::hint_for_query(site.as_ref(), &query));
+                    hint.ok().flatten().into_iter().fold(invalid(why), Error::hint)
+                })?;
                 define(context, &name, (!local).then_some(version), |_| Ok(definition))
             }
             View::Share { name, version } => {

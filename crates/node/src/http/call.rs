@@ -96,7 +96,9 @@ impl Call {
 
     /// Fails if the query has a parameter that was not taken.
     pub fn check_query(&self) -> Result<(), Refusal> {
-        self.query.first().map_or(Ok(()), |(name, _)| Err(invalid(format!("unknown parameter \"{name}\""))))
+        let Some((name, _)) = self.query.first() else { return Ok(()) };
+        let advice = if name == "_limit" { "; only views take that, and other lists \"limit\"" } else { "" };
+        Err(invalid(format!("unknown parameter \"{name}\"{advice}")))
     }
 
     /// Returns true if the caller asks for server-sent events.

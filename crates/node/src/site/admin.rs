@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::SiteId;
 use gundb_core::sync::filter::Filter;
+use gundb_core::tracked::options::TableOptions;
 use serde::Deserialize;
 use uuid::Uuid;
 
@@ -52,7 +53,19 @@ pub trait Admin {
     fn table_states(&self) -> Result<Vec<TableState>> {
         Ok(Vec::new())
     }
+    /// Returns the options of the tracked tables, by their names.
+    fn table_options(&self) -> Result<BTreeMap<String, TableOptions>> {
+        Ok(BTreeMap::new())
+    }
     fn key_blocks(&self) -> Result<Vec<KeyBlock>> {
+        Ok(Vec::new())
+    }
+    /// Returns the scopes of a database by name.
+    fn scopes(&self) -> Result<Vec<ScopeState>> {
+        Ok(Vec::new())
+    }
+    /// Returns the step of the schema at which each site is, if the schema travels.
+    fn schema_states(&self) -> Result<Vec<SchemaState>> {
         Ok(Vec::new())
     }
 }
@@ -225,6 +238,28 @@ pub struct TableState {
     /// Its sums and its excluded columns, each as a list.
     pub sums: Option<String>,
     pub excluded: Option<String>,
+}
+
+/// A row of `gundb.scope`.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+pub struct ScopeState {
+    pub stream: String,
+    pub events: Option<u64>,
+    pub sent_to: Option<Vec<String>>,
+    pub taken_from: Option<Vec<String>>,
+}
+
+/// A row of `gundb.schema_status`.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+pub struct SchemaState {
+    pub site: String,
+    pub follows: Option<String>,
+    pub step: Option<u64>,
+    pub state: String,
+    pub problem: Option<String>,
+    /// The number of the step that fails there, and its script if the role may see that.
+    pub failed_step: Option<u64>,
+    pub script: Option<String>,
 }
 
 /// A row of `gundb.key_block`.

@@ -99,8 +99,11 @@ impl Inspect for Edge {
     }
 
     fn tables(&self) -> Result<Vec<Table>> {
-        let views = self.views()?.into_iter();
-        Ok(views.map(|(name, definition)| Table { name, stream: definition.stream, tracked_key: None }).collect())
+        let table = |(name, definition): (String, crate::view::Definition)| {
+            let is_kept = Edge::view(self, &name)?.kept().is_some();
+            Ok(Table { name, stream: definition.stream, tracked_key: None, group: None, is_kept })
+        };
+        self.views()?.into_iter().map(table).collect()
     }
 
     fn rows(
@@ -135,6 +138,7 @@ impl Inspect for Edge {
         let view = Edge::view(self, &table.name)?;
         let step = |Change { id, hlc, values, .. }| Step {
             id,
+            stream: table.stream.clone(),
             hlc,
             row: values.map(|values| cells(&Row { key: Vec::new(), values }, &view)),
         };

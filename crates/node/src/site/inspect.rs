@@ -3,10 +3,8 @@
 //! Invariant: values in lists are cut at [`VALUE_CHARS_MAX`], and a search through a stream or a view ends after
 //! [`SEARCH_MAX`]. The events of one row are read whole.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
-use gundb_core::fold::revert_id;
 use gundb_core::{Dot, Hlc, SiteId, StreamId};
 use uuid::Uuid;
 
@@ -19,6 +17,9 @@ use crate::view::range::RowOrder;
 pub const VALUE_CHARS_MAX: usize = 1_000;
 /// Maximum time of a search.
 pub const SEARCH_MAX: Duration = Duration::from_secs(5);
+
+/// Maximum events of a transaction that are read in each stream.
+pub const TRANSACTION_EVENTS_MAX: usize = 200;
 
 /// The columns of a row with their values as text. None is NULL.
 pub type Cells = Vec<(String, Option<String>)>;
@@ -53,6 +54,17 @@ pub trait Inspect: Site + Admin {
     /// Returns the conflicts of one row, or of all rows, which reads the whole stream.
     fn conflicts(&self, table: &Table, key: Option<&str>) -> Result<Vec<Conflict>>;
 
+    /// Returns the events that were committed together with one, in their order, each with its stream. Only a database
+    /// tells them.
+    fn transaction(&self, _stream: &str, _dot: &Dot) -> Result<Transaction> {
+        Ok(Transaction::default())
+    }
+
+    /// Returns the names of two tables for each foreign key: the one that has it, and the one that it refers to.
+    fn foreign_keys(&self) -> Result<Vec<[String; 2]>> {
+        Ok(Vec::new())
+    }
+
     /// Returns the number of a stream's events. By default, dropped ones count too.
     fn event_count(&self, stream: &str) -> Result<u64> {
         let id = StreamId::of_name(stream);
@@ -62,20 +74,6 @@ pub trait Inspect: Site + Admin {
     fn table(&self, name: &str) -> Result<Table> {
         let found = self.tables()?.into_iter().find(|table| table.name == name);
         found.ok_or_else(|| Error::new(Kind::NotFound, format!("there is no view or tracked table \"{name}\"")))
-    }
-
-    /// Returns those of the ids whose events are reverted now.
-    fn reverted(&self, stream: &str, ids: &[Uuid]) -> Result<BTreeSet<Uuid>> {
-        let mut reverted = BTreeSet::new();
-        // Each event with the last of its reverts that was found.
-        let mut chains: Vec<(Uuid, Uuid)> = ids.iter().map(|id| (*id, *id)).collect();
-        while !chains.is_empty() {
-            chains.iter_mut().for_each(|(_, last)| *last = revert_id(last));
-            let held = self.events(stream, &chains.iter().map(|(_, last)| *last).collect::<Vec<_>>(), 0)?;
-            chains.retain(|(_, last)| held.iter().any(|event| event.id == *last));
-            reverted = &reverted ^ &chains.iter().map(|(id, _)| *id).collect();
-        }
-        Ok(reverted)
     }
 }
 
@@ -112,6 +110,34 @@ pub struct Table {
     pub stream: String,
     /// The columns of a tracked table's primary key. None for a view.
     pub tracked_key: Option<Vec<String>>,
+    /// The first half of the names of its scopes' streams, if it has scopes.
+    pub group: Option<String>,
+    /// True for a view that keeps what dropped events gave.
+    pub is_kept: bool,
+}
+
+impl Table {
+    /// Returns true if its rows follow from the events of a stream.
+    pub fn shows(&self, stream: &str) -> bool {
+        stream == self.stream || stream.split_once('/').is_some_and(|(group, _)| Some(group) == self.group.as_deref())
+    }
+
+    /// Returns the key of its row for the key of an event in a stream. In a scope, that begins with the table.
+    pub fn row_key<'a>(&self, stream: &str, key: &'a str) -> Option<&'a str> {
+        match stream == self.stream {
+            true => Some(key),
+            false => key.strip_prefix(&self.stream)?.strip_prefix('/').filter(|_| self.shows(stream)),
+        }
+    }
+}
+
+/// The events of one transaction.
+#[derive(Debug, Clone, Default)]
+pub struct Transaction {
+    /// In their order, each with its stream.
+    pub events: Vec<(String, ReadEvent)>,
+    /// False if it has further events, which are too many, or in a stream that this site lacks.
+    pub is_whole: bool,
 }
 
 /// The version of a view, and the events that it lacks.
@@ -130,6 +156,8 @@ pub struct ViewState {
 pub struct Step {
     /// Id of the event that led to it.
     pub id: Uuid,
+    /// The stream of that event.
+    pub stream: String,
     pub hlc: Hlc,
     /// None if there was no row.
     pub row: Option<Cells>,

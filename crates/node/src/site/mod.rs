@@ -102,6 +102,10 @@ pub trait Site {
     fn insert(&self, _events: &[New]) -> Result<bool> {
         Ok(false)
     }
+    /// Fails if the site would take no event at all for a stream from this caller.
+    fn check_append(&self, _stream: &str) -> Result<()> {
+        Ok(())
+    }
     /// Returns warnings about events that were just appended, such as views that do not show them.
     fn warnings(&self, appended: &[Appended]) -> Result<Vec<String>>;
     /// Reads a page of a stream's events beyond a clock: at most `events_max`, but at least one transaction.
@@ -125,6 +129,19 @@ pub trait Site {
     /// Returns the data of the first event of each id that is held, without upcasts.
     fn stored_data(&self, stream: &str, ids: &[Uuid]) -> Result<BTreeMap<Uuid, String>>;
     fn revert(&self, stream: &str, ids: &[Uuid]) -> Result<Vec<Reverted>>;
+    /// Returns those of the ids whose events are reverted now.
+    fn reverted(&self, stream: &str, ids: &[Uuid]) -> Result<std::collections::BTreeSet<Uuid>> {
+        let mut reverted = std::collections::BTreeSet::new();
+        // Each event with the last of its reverts that was found.
+        let mut chains: Vec<(Uuid, Uuid)> = ids.iter().map(|id| (*id, *id)).collect();
+        while !chains.is_empty() {
+            chains.iter_mut().for_each(|(_, last)| *last = gundb_core::fold::revert_id(last));
+            let held = self.stored_data(stream, &chains.iter().map(|(_, last)| *last).collect::<Vec<_>>())?;
+            chains.retain(|(_, last)| held.contains_key(last));
+            reverted = &reverted ^ &chains.iter().map(|(id, _)| *id).collect();
+        }
+        Ok(reverted)
+    }
 
     /// Creates a view. Returns false if it exists already.
     fn create_view(&self, name: &str, definition: Definition, progress: &Progress) -> Result<bool>;

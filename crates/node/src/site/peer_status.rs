@@ -19,6 +19,9 @@ pub struct PeerStatus {
     pub url: Option<String>,
     /// True if the events of other sites are taken from it too.
     pub accepts_any: Option<bool>,
+    /// The patterns of the streams that it gets from this site, and of those that it may send.
+    pub gets: Option<Vec<String>>,
+    pub may_send: Option<Vec<String>>,
     pub is_paused: bool,
     pub is_courier: bool,
     /// True if its parcels lie in a directory.
@@ -101,7 +104,12 @@ impl PeerStatus {
     fn of(listed: &ListedPeer) -> PeerStatus {
         let now = listed.now.as_ref().or(listed.remembered.as_ref()).cloned().unwrap_or_default();
         let url = listed.url.as_deref();
+        // The filters are named from the side that dials.
+        let (push, pull) = (listed.push.clone(), listed.pull.clone());
+        let (gets, may_send) = if listed.url.is_some() { (push, pull) } else { (pull, push) };
         PeerStatus {
+            gets,
+            may_send,
             name: listed.name.clone().or(now.site_name).unwrap_or_else(|| "unknown".to_owned()),
             site: now.site.map(SiteId),
             is_dialled: url.is_some(),

@@ -194,7 +194,7 @@ fn named_values(view: &View, text: &str) -> Result<Vec<(usize, Datum)>> {
     let mut values = Vec::new();
     for (name, value) in object.entries() {
         let found = view.parsed.key.0.iter().enumerate().find(|(_, part)| part.name == *name);
-        let (at, part) = found.ok_or_else(|| invalid_key(view, format!("it has no column \"{name}\"")))?;
+        let (at, part) = found.ok_or_else(|| not_in_key(view, name))?;
         // An address and the command line have only texts.
         let is_null = part.datum_type != DatumType::Text && matches!(value, Json::String(text) if text == "NULL");
         let value = if is_null && part.is_nullable { &Json::Null } else { value };
@@ -204,6 +204,19 @@ fn named_values(view: &View, text: &str) -> Result<Vec<(usize, Datum)>> {
     }
     values.sort();
     Ok(values)
+}
+
+fn not_in_key(view: &View, name: &str) -> Error {
+    let error = invalid_key(view, format!("it has no column \"{name}\""));
+    let advice = match name {
+        _ if view.parsed.columns.0.iter().any(|column| column.name == name) => {
+            format!(" Only the key selects rows. To find them by {name}, define a view with that column as its key.")
+        }
+        "limit" | "order" | "cursor" | "clock" | "time" => format!(" In the address of a view, write _{name}."),
+        _ => return error,
+    };
+    let hint = error.hint.clone().unwrap_or_default() + &advice;
+    error.hint(hint)
 }
 
 pub(crate) fn invalid_key(view: &View, why: impl Display) -> Error {

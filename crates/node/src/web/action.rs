@@ -47,6 +47,11 @@ pub enum Action {
         stream: String,
         id: Uuid,
     },
+    /// Reverts all events that were committed together with one.
+    RevertTransaction {
+        stream: String,
+        id: Uuid,
+    },
     /// Reverts the revert of an event.
     BringBack {
         stream: String,
@@ -163,6 +168,7 @@ impl Action {
             Action::Accept => "Accept",
             Action::Declare { .. } => "Create stream",
             Action::Revert { .. } => "Revert",
+            Action::RevertTransaction { .. } => "Revert this transaction",
             Action::BringBack { .. } => "Bring back",
             Action::Settle { .. } => "Settle",
             Action::Close { .. } => "Accept row",
@@ -200,10 +206,12 @@ impl Action {
 
     /// Returns the least rights that allow it.
     pub fn rights(&self) -> ConsoleRights {
-        use Action::{BringBack, Close, Retry, Revert, SelfCheck, Settle, Try, Unpark};
+        use Action::{BringBack, Close, Retry, Revert, RevertTransaction, SelfCheck, Settle, Try, Unpark};
         match self {
             Try { .. } | Retry | Unpark { .. } | SelfCheck => ConsoleRights::Work,
-            Revert { .. } | BringBack { .. } | Settle { .. } | Close { .. } => ConsoleRights::Work,
+            Revert { .. } | RevertTransaction { .. } | BringBack { .. } | Settle { .. } | Close { .. } => {
+                ConsoleRights::Work
+            }
             _ => ConsoleRights::Administer,
         }
     }
@@ -223,7 +231,7 @@ impl Action {
             A::Try { .. } | A::Pause { .. } | A::Resume { .. } | A::Expect { .. } => Section::Sites,
             A::Retry | A::Accept | A::Declare { .. } => Section::Pending,
             A::Revert { .. } | A::BringBack { .. } => Section::Streams,
-            A::Settle { .. } | A::Close { .. } => Section::Conflicts,
+            A::Settle { .. } | A::Close { .. } | A::RevertTransaction { .. } => Section::Conflicts,
             A::SelfCheck | A::KeepRows { .. } | A::RewriteRows { .. } => Section::Tables,
             A::Unpark { .. } | A::Discard { .. } => Section::Consumers,
             A::Forget { .. } | A::StopForgetting { .. } => Section::Forgetting,

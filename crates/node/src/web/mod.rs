@@ -22,7 +22,7 @@
 //! | `reader` | readings that all viewers share |
 //! | `age` | the age of a reading, as pages show it |
 //! | `action` | the list of what buttons can do, and who may press them |
-//! | `plan`, `settle`, `admit` | what an action would do now |
+//! | `plan`, `settle`, `revert`, `admit` | what an action would do now |
 //! | `statement` | changes, each as SQL and as a command |
 //! | `run` | execution of a statement |
 //! | `viewer` | a person, and the buttons that the person gets |
@@ -51,6 +51,7 @@ mod plan;
 mod problem;
 mod public;
 mod reader;
+mod revert;
 mod routes;
 mod run;
 mod section;

@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
-use gundb_core::fold::revert_id;
 use gundb_core::forget::Decision;
 use gundb_core::report::EXPECTED_MS;
 use uuid::Uuid;
@@ -21,7 +20,7 @@ use crate::web::overview::Overview;
 use crate::web::source::Source;
 use crate::web::statement::Statement;
 use crate::web::text::{count, interval, moment, plain};
-use crate::web::{admit, settle};
+use crate::web::{admit, revert, settle};
 
 pub struct Plan {
     /// The action as an imperative.
@@ -77,14 +76,11 @@ impl Plan {
                 let note = "Its waiting events are then applied.";
                 plan(format!("Create the stream {}", plain(&stream)), note, Statement::Declare(stream))
             }
-            Action::Revert { stream, id } => {
-                let effect = "Views and tables at all sites will be as if it had not happened. You can bring it back.";
-                source.inspect(|site| revert(site, stream, [id, id], "Revert", effect))?
+            Action::Revert { stream, id } => source.inspect(|site| revert::one(site, stream, id))?,
+            Action::RevertTransaction { stream, id } => {
+                source.inspect(|site| revert::transaction(site, &stream, id))?
             }
-            Action::BringBack { stream, id } => {
-                let effect = "The event will count again at all sites.";
-                source.inspect(|site| revert(site, stream, [id, revert_id(&id)], "Bring back", effect))?
-            }
+            Action::BringBack { stream, id } => source.inspect(|site| revert::bring_back(site, stream, id))?,
             Action::Settle { table, key, column, chosen, other } => {
                 let choice = settle::Choice { table, key, column, chosen, other };
                 source.inspect(|site| settle::plan(site, &choice, actor))?
@@ -295,14 +291,6 @@ fn in_days(days: &str) -> Result<Duration> {
 pub fn event(site: &dyn Inspect, stream: &str, id: Uuid, chars_max: usize) -> Result<ReadEvent> {
     let found = site.events(stream, &[id], chars_max)?.pop();
     found.ok_or_else(|| Error::new(Kind::NotFound, format!("stream \"{stream}\" has no event with id {id}")))
-}
-
-/// Plans to revert the second of two events, and describes the first.
-fn revert(site: &dyn Inspect, stream: String, [shown, id]: [Uuid; 2], verb: &str, effect: &str) -> Result<Plan> {
-    let Described { name, origin, data } = described(site, &stream, shown)?;
-    let notes = vec![effect.to_owned(), format!("It was written to {} {origin}.", plain(&stream))];
-    let statement = Statement::Revert { stream, id };
-    Ok(Plan { title: format!("{verb} {name}"), notes, data, statement, basis: Vec::new() })
 }
 
 /// An event in words.

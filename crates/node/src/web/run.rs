@@ -102,7 +102,7 @@ fn at_edge(statement: &Statement, edge: &Edge, directory: &Path, configuration: 
         Statement::Declare(stream) => drop(edge.create_stream(stream, false)?),
         Statement::Revert { stream, id } => drop(edge.revert(stream, &[*id])?),
         Statement::Append(new) => outcome.notes = edge.views_not_updated(&edge.append(vec![new.clone()], None)?)?,
-        Statement::Update { .. } | Statement::Close { .. } | Statement::Unpark { .. } => {
+        Statement::Update { .. } | Statement::Close { .. } | Statement::Unpark { .. } | Statement::RevertAll(_) => {
             return Err(Error::new(Kind::Invalid, "an edge node has no tracked tables, and parks no events"));
         }
         Statement::SelfCheck => number = Some(Site::self_check(edge)?.len() as u64),

@@ -31,6 +31,8 @@ pub enum Statement {
         stream: String,
         id: Uuid,
     },
+    /// Reverts events of several streams in one transaction, in this order.
+    RevertAll(Vec<(String, Vec<Uuid>)>),
     Append(New),
     /// Changes a column of a tracked table from the first value to the second.
     Update {
@@ -129,6 +131,13 @@ impl Statement {
             Statement::Revert { stream, id } => {
                 format!("SELECT gundb.revert({}, '{{{id}}}'::uuid[]);", literal(stream))
             }
+            Statement::RevertAll(parts) => {
+                let call = |(stream, ids): &(String, Vec<Uuid>)| {
+                    let ids = Vec::from_iter(ids.iter().map(Uuid::to_string)).join(",");
+                    format!("SELECT gundb.revert({}, '{{{ids}}}'::uuid[]);\n", literal(stream))
+                };
+                format!("BEGIN;\n{}COMMIT;", parts.iter().map(call).collect::<String>())
+            }
             Statement::Append(New { stream, kind, key, data, meta, expected_version, .. }) => {
                 let [stream, kind, data] = [stream, kind, data].map(|text| literal(text));
                 let [key, meta] = [key, meta].map(|text| text.as_deref().map(literal));
@@ -217,7 +226,9 @@ impl Statement {
                 format!("gundb append {} {}{}", word(stream), word(kind), given(all, option))
             }
             // Only databases have tracked tables and parked events.
-            Statement::Update { .. } | Statement::Close { .. } | Statement::Unpark { .. } => self.sql(),
+            Statement::Update { .. } | Statement::Close { .. } | Statement::Unpark { .. } | Statement::RevertAll(_) => {
+                self.sql()
+            }
             Statement::Expect { site, within } => {
                 let within = within.map(|within| format!(" {}s", within.as_secs()));
                 format!("gundb peer expect {}{}", word(site), within.unwrap_or_default())

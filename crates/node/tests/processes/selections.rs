@@ -41,6 +41,14 @@ fn rows_are_read_by_range_in_either_order_page_by_page() {
     for wrong in ["_from.n=1", "_from.line=x", "_from=1", "_order=up", "_cursor=!", "_cursor=W10"] {
         app.fails(&format!("GET /v1/views/lines?{wrong}"), Value::Null, "400 INVALID_ARGUMENT");
     }
+    for (wrong, hint) in [
+        ("views/lines?limit=1", "write _limit"),
+        ("views/lines?n=1", "define a view"),
+        ("events?_limit=1", "only views"),
+    ] {
+        let problem = app.fails(&format!("GET /v1/{wrong}"), Value::Null, "400 INVALID_ARGUMENT");
+        assert!(problem.to_string().contains(hint), "{problem}");
+    }
 }
 
 #[test]

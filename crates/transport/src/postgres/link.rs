@@ -40,6 +40,15 @@ pub fn pushed_by(pid: i32) -> String {
 /// Start of the entries among a connection's warnings that are only notices.
 pub const NOTICE: &str = "NOTICE: ";
 
+/// A warning of the server.
+#[derive(Debug)]
+pub struct Warning {
+    /// Its primary message.
+    pub message: String,
+    /// Its advice.
+    pub hint: Option<String>,
+}
+
 /// Settings for the format of values, and for notices.
 pub const SPELLING: [(&str, &str); 9] = [
     ("standard_conforming_strings", "on"),
@@ -89,7 +98,7 @@ pub struct Connected {
     peers: Arc<Notify>,
     sync_now: Arc<Notify>,
     /// Warnings that were not read yet, at most [`WARNINGS_MAX`].
-    pub warnings: Arc<Mutex<Vec<String>>>,
+    pub warnings: Arc<Mutex<Vec<Warning>>>,
     /// Task that reads and writes the connection. Returns the reason for the connection's end.
     pub connection: JoinHandle<Result<(), tokio_postgres::Error>>,
     /// True if a pooler stands before the server. It announces a process id of its own making.
@@ -523,7 +532,7 @@ const WARNINGS_MAX: usize = 100;
 async fn drive<S, T>(
     mut connection: Connection<S, T>,
     notifiers: Notifiers,
-    warnings: Arc<Mutex<Vec<String>>>,
+    warnings: Arc<Mutex<Vec<Warning>>>,
 ) -> Result<(), tokio_postgres::Error>
 where
     S: AsyncRead + AsyncWrite + Unpin,
@@ -537,7 +546,8 @@ where
             let mut warnings = warnings.lock().unwrap_or_else(PoisonError::into_inner);
             if warnings.len() < WARNINGS_MAX {
                 let prefix = if notice.severity() == "NOTICE" { NOTICE } else { "" };
-                warnings.push(format!("{prefix}{}", notice.message()));
+                let (message, hint) = (format!("{prefix}{}", notice.message()), notice.hint().map(str::to_owned));
+                warnings.push(Warning { message, hint });
             }
         }
         if let AsyncMessage::Notification(notification) = message {

@@ -41,6 +41,20 @@ const WORK: [&str; 10] = [
     POST,
 ];
 
+fn advice(store: &Store) -> Value {
+    serde_json::from_str(&store.says(&["table", "advise", "public"])).unwrap()
+}
+
+/// Returns each subject of the questions, with the effect of a yes.
+fn effects(profile: &Value) -> Vec<String> {
+    let choices = profile["questions"].as_array().unwrap().iter().flat_map(|it| it["if_yes"].as_object().unwrap());
+    choices.map(|(subject, choice)| format!("{subject}: {}", choice["effect"].as_str().unwrap())).collect()
+}
+
+fn subjects(profile: &Value) -> Vec<String> {
+    effects(profile).iter().map(|line| line.split_once(": ").unwrap().0.to_owned()).collect()
+}
+
 async fn work(site: &Session, times: usize) {
     for transaction in WORK.repeat(times) {
         site.run(&transaction.replace("$1", "currval('invoice_id_seq')")).await;
@@ -60,32 +74,34 @@ async fn advised_options_end_the_harm_at_two_sites() {
     at_a.says(&["table", "share", "public"]);
     work(&a, 5).await;
 
-    let mut profile: Value = serde_json::from_str(&at_a.says(&["table", "advise", "public"])).unwrap();
+    let mut profile = advice(&at_a);
     let options = json!({
-        "*": {"keys": "interleaved", "sites": 8, "sequences": ["numbering_*"]},
-        "issue_index": {"series": ["max_index"], "references": {"project": "project"}},
-        "issues": {"tied": [["state", "reason"]]},
-        "note": {"clash": "renumber", "references": {"issue_id": "issues"}},
-        "numbering": {"series": ["number_next"]},
-        "project": {"sum": ["num_issues"], "home": "a", "home_columns": ["lft", "rgt", "parent_id"]},
-        "team_user": {"clash": "delete"},
+        "*": {"keys": "interleaved", "sites": 8},
+        "issue_index": {"references": {"project": "project"}},
+        "note": {"references": {"issue_id": "issues"}},
     });
-    assert_eq!(profile["options"], options, "{profile:#}");
-    assert_eq!((&profile["skip"], &profile["unknown"]), (&json!(["outbox", "version"]), &json!(["team_user"])));
-    // Notes offer these options, since only a person can weigh them.
-    for (name, part, option) in [
-        ("invoice", "invoice:", json!({"home": {"by": "id"}})),
-        ("invoice_line", "invoice_line:", json!({"home": {"by": "invoice"}})),
-        ("*", "*:", json!({"history": "%_events"})),
-    ] {
-        let mut notes = profile["notes"].as_array().unwrap().iter().filter_map(Value::as_str);
-        assert!(
-            notes.any(|it| it.starts_with(part) && it.replace(": ", ":").contains(&option.to_string())),
-            "{profile:#}"
-        );
-        let (key, value) = option.as_object().unwrap().iter().next().unwrap();
-        profile["options"][name][key] = value.clone();
-    }
+    assert_eq!((&profile["options"], &profile["skip"]), (&options, &json!([])), "{profile:#}");
+    assert_eq!(profile["unknown"], json!(["team_user", "version"]));
+    assert_eq!(
+        effects(&profile),
+        [
+            "project: only a could add rows to project, delete them, or change parent_id, lft, rgt",
+            "issue_index.max_index: at a second site, max_index would be 1000001 in its only row",
+            "numbering.number_next: at a second site, number_next would be 1000001 in its only row",
+            "sequence numbering_*: at a second site, it would give 1000001 next, so forms need room for that",
+            "outbox: 0 rows of outbox would not travel, nor would later ones",
+            "version: 1 row of version would not travel, nor would later ones",
+            "project.num_issues: if two sites each changed it from 4 to 5, it would be 6",
+            "invoice: a second site could not change or delete the 5 rows that exist now",
+            "invoice_line: at a second site, every action would fail that adds, changes or deletes one of its rows for a row of invoice that exists now",
+            "team_user: of two rows that agree in team_id, uid, the later would be deleted",
+            "note.version: a row could get another number after it was printed or sent",
+            "issues.state+reason: if one site changed state and another reason, only the later change would count",
+        ]
+    );
+    assert!(profile["questions"].as_array().unwrap().len() <= 10);
+    profile["questions"].as_array_mut().unwrap().iter_mut().for_each(|question| question["answer"] = json!(true));
+    profile["options"]["*"]["history"] = json!("%_events");
     let file = directory.path().join("mine.json");
     std::fs::write(&file, format!("\u{feff}{profile:#}").replace('\n', "\r\n")).unwrap();
     let share = ["table", "share", "public", "--profile", file.to_str().unwrap()];
@@ -148,16 +164,191 @@ async fn advice_takes_no_person_for_a_sum_and_no_data_for_a_version() {
         a.run(&format!("UPDATE ticket SET _actor = {n} + 1, colour = {colour}")).await;
         a.run(&format!("INSERT INTO choice (list, value) VALUES ('x', {n}), ('y', {n})")).await;
     }
-    let profile: Value = serde_json::from_str(&store.says(&["table", "advise", "public"])).unwrap();
+    let profile = advice(&store);
     let options = json!({
         "*": {"keys": "interleaved", "sites": 8},
         "choice": {"unique": [["list", "value"]]},
-        "permit": {"clash": "delete"},
-        "ticket": {"quiet": ["_actor"], "references": {"_actor": "_user", "version": "version"}},
+        "ticket": {"references": {"_actor": "_user", "version": "version"}},
     });
-    assert_eq!((&profile["options"], &profile["skip"]), (&options, &json!(["schema"])), "{profile:#}");
-    has(profile["notes"].to_string(), "linkid may refer to other rows");
-    has(profile["notes"].to_string(), "is added to, make it a sum");
+    assert_eq!(profile["options"], options, "{profile:#}");
+    assert_eq!(subjects(&profile), ["schema", "ticket.colour", "permit", "ticket._actor"]);
+    assert!(!profile["notes"].to_string().contains("linkid"));
+    has(store.says(&["table", "advise", "public", "--notes"]), "linkid may refer to other rows");
     a.run(&format!("SELECT gundb.track_schema('public', options => '{options}')")).await;
     until(&a, "SELECT count(*) = 3 FROM gundb.table_rule WHERE first_count = 0").await;
+}
+
+/// An application whose numbers and tables only look like series, sums and queues. `$` begins a further word of a name.
+const MISLEADING: [&str; 2] = [
+    r#"CREATE TABLE dose (id serial PRIMARY KEY, repeats int DEFAULT 0, stopped int DEFAULT 0, tablets int DEFAULT 1);
+       CREATE TABLE visit (id serial PRIMARY KEY, nurse int DEFAULT 1, "order$status" int DEFAULT 1, "view$count" int DEFAULT 0);
+       CREATE TABLE handover (id serial PRIMARY KEY, taker int);
+       CREATE TABLE allergy (id serial PRIMARY KEY); INSERT INTO allergy SELECT FROM generate_series(1, 500);
+       CREATE TABLE request (id serial PRIMARY KEY); CREATE TABLE detail (id serial PRIMARY KEY, request int REFERENCES request);
+       CREATE TABLE queue (id serial PRIMARY KEY); CREATE TABLE ticket (id serial PRIMARY KEY, queue int REFERENCES queue);
+       CREATE TABLE "background$jobs" (id serial PRIMARY KEY);
+       CREATE TABLE page (id serial PRIMARY KEY, path text, "num$child" int, address text);
+       CREATE TABLE person (id serial PRIMARY KEY, email text UNIQUE); INSERT INTO person (email) SELECT generate_series(1, 30);
+       CREATE TABLE membership (id serial PRIMARY KEY, "list$id" int, "person$id" int);
+       CREATE TABLE access (id serial PRIMARY KEY, room text, via int); INSERT INTO access (room) VALUES ('a'), ('b'), ('c');
+       INSERT INTO page (path, address) VALUES ('1', '/')"#,
+    r#"INSERT INTO dose DEFAULT VALUES; INSERT INTO visit DEFAULT VALUES; INSERT INTO allergy DEFAULT VALUES
+    -- UPDATE dose SET stopped = 1 WHERE id = lastval() - 500; INSERT INTO handover (taker) VALUES (0)
+    -- UPDATE dose SET tablets = tablets + 1 WHERE id = 1
+    -- UPDATE visit SET nurse = 10 + # * # WHERE id = #; INSERT INTO handover (taker) VALUES (10 + # * #)
+    -- UPDATE visit SET "order$status" = "order$status" + 1, "view$count" = "view$count" + 70 * # WHERE id = 1
+    -- INSERT INTO request DEFAULT VALUES; INSERT INTO detail (request) VALUES (lastval())
+    -- DELETE FROM detail; DELETE FROM request; DELETE FROM allergy WHERE id > 500
+    -- INSERT INTO page (path, address) VALUES ('p#', '/page#/')
+    -- INSERT INTO membership ("list$id", "person$id") SELECT #, unnest('{2, 7, 4, 8}'::int[])
+    -- INSERT INTO access (room, via) SELECT room, id FROM access WHERE via IS NULL"#,
+];
+
+#[tokio::test(flavor = "multi_thread")]
+async fn owner_gets_the_same_harmless_advice_for_each_spelling() {
+    let server = Cluster::start(&Postgres::fifteen(), &[]);
+    server.connect("postgres").await.run("CREATE ROLE app LOGIN").await;
+    for (name, between) in [("snake", "_"), ("pascal", "")] {
+        let spelt = |text: &str| {
+            let mut parts = text.split('$');
+            let first = parts.next().unwrap().to_owned();
+            let capital =
+                |part: &str| if between.is_empty() { part[..1].to_uppercase() + &part[1..] } else { part.to_owned() };
+            parts.fold(first, |all, part| all + between + &capital(part))
+        };
+        let (site, store) = (site(&server, name).await, Store { at: url(server.home(), "app", name) });
+        site.run("GRANT ALL ON SCHEMA public TO app; SELECT gundb.grant_admin('app'); SET ROLE app").await;
+        site.run(&spelt(MISLEADING[0])).await;
+        has(
+            String::from_utf8(store.run(&["table", "share", "public", "--dry-run"], "").stderr).unwrap(),
+            "hint: If the application orders by key",
+        );
+        store.says(&["table", "share", "public"]);
+        for round in ["1", "2", "3", "4"] {
+            for transaction in spelt(MISLEADING[1]).split("--") {
+                site.run(&transaction.replace('#', round)).await;
+            }
+        }
+        let profile = advice(&store);
+        let options = r#"{
+            "*": {"keys": "interleaved", "sites": 8},
+            "access": {"references": {"via": "access"}},
+            "membership": {"references": {"person$id": "person"}, "unique": [["list$id", "person$id"]]}}"#;
+        assert_eq!(profile["options"], serde_json::from_str::<Value>(&spelt(options)).unwrap(), "{profile:#}");
+        let asked = [
+            "page",
+            "allergy",
+            "background$jobs",
+            "detail with request",
+            "visit.view$count",
+            "dose.tablets",
+            "dose",
+            "visit",
+        ];
+        assert_eq!(subjects(&profile), asked.map(spelt), "{profile:#}");
+        has(
+            effects(&profile)[..2].join("\n"),
+            &spelt("path, num$child, address\nallergy: 500 rows of allergy would not travel"),
+        );
+        has(profile["notes"].to_string(), "the same value in person.email, the later row gets NULL");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lasting_options_are_announced_and_can_be_taken_back_until_a_site_joins() {
+    let (server, directory) = (Cluster::start(&Postgres::fifteen(), &[]), tempfile::tempdir().unwrap());
+    let (a, b) = (site(&server, "a").await, site(&server, "b").await);
+    let schema = "CREATE SEQUENCE receipt; CREATE TABLE dose (id serial PRIMARY KEY, stopped int NOT NULL DEFAULT 0)";
+    let file = directory.path().join("mine.json");
+    let share = |name: &str, profile: Value| {
+        std::fs::write(&file, profile.to_string()).unwrap();
+        let store = Store { at: url(server.home(), "postgres", name) };
+        let output = store.run(&["table", "share", "public", "--profile", file.to_str().unwrap()], "");
+        (output.status.success(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
+    };
+    let insert = "INSERT INTO dose DEFAULT VALUES RETURNING id";
+    for site in [&a, &b] {
+        site.run(schema).await;
+    }
+    let open = json!([{"ask": "Is it a queue?", "if_yes": {"dose": {"skip": ["dose"]}}}]);
+    let all =
+        json!({"*": {"keys": "interleaved", "sites": 4, "sequences": ["receipt"]}, "dose": {"series": ["stopped"]}});
+    let (_, said) = share("a", json!({"questions": open, "options": all}));
+    for part in
+        ["left off, since it has no answer: Is it a queue?", "\"series\" of dose cannot be taken back", "\"keys\" of *"]
+    {
+        has(said.clone(), part);
+    }
+    assert_eq!([a.number(insert).await, a.number(insert).await], [1, 5]);
+    for (options, keys) in [
+        (json!({"*": {"keys": "blocks", "sequences": []}, "dose": {"series": []}}), [6, 7]),
+        (json!({"*": {"keys": "interleaved", "sites": 10}}), [10, 20]),
+        (json!({"*": {"sites": 3}}), [21, 24]),
+    ] {
+        let (is_done, said) = share("a", json!({ "options": options }));
+        assert!(is_done, "{said}");
+        assert_eq!([a.number(insert).await, a.number(insert).await], keys);
+    }
+    assert_eq!(a.number("SELECT setval('receipt', 5000000)").await, 5_000_000);
+    carry(&a, &b).await;
+    assert!(share("b", json!({})).0);
+    agree(&[&a, &b]).await;
+    until(&b, "SELECT bool_and(keys_left > 0) FROM gundb.key_block").await;
+    assert_eq!([b.number("SELECT max(stopped) FROM dose").await, b.number(insert).await], [0, 25]);
+    let (is_done, said) = share("a", json!({"options": {"*": {"sites": 4}}}));
+    assert!(!is_done && said.contains("cannot be taken back"), "{said}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn dry_run_refuses_the_options_that_the_call_refuses() {
+    let server = Cluster::start(&Postgres::fifteen(), &[]);
+    let a = site(&server, "a").await;
+    a.run("CREATE TABLE t (id serial PRIMARY KEY, name text NOT NULL, n int); INSERT INTO t VALUES (1, '', 900000)")
+        .await;
+    a.run("CREATE TABLE other (id int PRIMARY KEY); SELECT gundb.track_table('other')").await;
+    for _is_tracked in [false, true] {
+        for options in [
+            json!({"exclude": ["nam"]}),
+            json!({"exclude": ["name"]}),
+            json!({"sum": ["name"]}),
+            json!({"sum": ["n"], "exclude": ["n"]}),
+            json!({"sum": ["n"], "quiet": ["nam"]}),
+            json!({"sum": ["n"], "series": ["n"], "range": 9_000_000}),
+            json!({"series": ["n"]}),
+            json!({"sequence": "none"}),
+            json!({"history": "other"}),
+        ] {
+            let call = |is_dry: bool| {
+                format!(
+                    "SELECT result || why FROM gundb.track_schema(dry_run => {is_dry}, options => '{}') WHERE \"table\"::text = 't'",
+                    json!({ "t": options })
+                )
+            };
+            let foretold = a.value(&call(true)).await;
+            assert!(foretold.starts_with("refused"), "{options}: {foretold}");
+            assert_eq!(foretold, a.value(&call(false)).await);
+        }
+        a.run("SELECT gundb.track_schema()").await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn commands_work_for_the_roles_of_the_manual_and_refusals_name_the_missing_right() {
+    let server = Cluster::start(&Postgres::fifteen(), &[]);
+    let a = site(&server, "a").await;
+    a.run("CREATE ROLE app LOGIN; GRANT ALL ON SCHEMA public TO app; CREATE ROLE watcher LOGIN").await;
+    a.run(r#"CREATE TABLE sale (id serial PRIMARY KEY, shop text); INSERT INTO sale (shop) VALUES ('north'); ALTER TABLE sale OWNER TO app"#).await;
+    let [app, watcher] = ["app", "watcher"].map(|role| Store { at: url(server.home(), role, "a") });
+    for (role, command) in [(&app, "table share public --dry-run"), (&watcher, "health")] {
+        let (_, said) = role.fails(&Vec::from_iter(command.split(' ')));
+        a.run(said.split_once("A superuser can allow it: ").unwrap_or_else(|| panic!("{said}")).1).await;
+    }
+    a.run(r#"SET ROLE app; SELECT gundb.track_schema(options => '{"sale": {"scope": "shop"}}'); RESET ROLE"#).await;
+    let of_app = "table advise public, table share public, stream create moves, append moves Sold, read moves, stream retain moves 7d";
+    let of_watcher = "peer list, sites --status, pending, status, schema status, stream list";
+    for (role, commands) in [(&app, of_app), (&watcher, of_watcher)] {
+        commands.split(", ").for_each(|command| drop(role.says(&Vec::from_iter(command.split(' ')))));
+    }
+    has(String::from_utf8(watcher.run(&["health"], "").stdout).unwrap(), "durability");
+    has(app.fails(&["invite", "b", "--address", "postgres://a.example/a"]).1, "gundb.grant_admin does not allow it");
 }

@@ -1,6 +1,7 @@
 //! Files as written by people and spreadsheets, appended to a store in a file and to a PostgreSQL site.
 
 use super::Store;
+use super::world::has;
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres};
 use gundb_node::New;
@@ -225,4 +226,63 @@ async fn new_events_are_bulk_inserted_and_others_fall_back_to_append() {
     });
     assert_eq!(outcomes.await.expect("outcomes"), [true, true, false, false, false]);
     assert_eq!(session.value("SELECT count(*) FROM s").await, "4");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn import_tells_beforehand_and_of_rows_that_are_reverted_or_respelt() {
+    let (cluster, directory) = (Cluster::start(&Postgres::fifteen(), &[]), tempfile::tempdir().expect("a directory"));
+    cluster.database("shop").await;
+    let file = directory.path().join("slips.csv");
+    for store in both(directory.path(), &cluster) {
+        let import = |text: &str, more: &[&str]| {
+            std::fs::write(&file, text).expect("a file");
+            let arguments = ["append", "slips", "Fined", "--csv", file.to_str().unwrap(), "--id-columns", "slip"];
+            let output = store.run(&[&arguments, more].concat(), "");
+            String::from_utf8([output.stdout, output.stderr].concat()).expect("text")
+        };
+        store.says(&["stream", "create", "slips"]);
+        store.says(&[
+            "view",
+            "define",
+            "fines",
+            "SELECT data->>'member' AS member, sum((data->>'fine')::int) AS total FROM slips GROUP BY 1",
+        ]);
+        let good = "slip,member,fine\n1,A,2\n2,B,3\n";
+        has(import(&good.replace("member", "Member"), &["--dry-run"]), "Member");
+        has(import(&good.replace('3', "three"), &["--dry-run"]), "three");
+        assert_eq!(import(good, &["--dry-run"]), "2 events would be appended, 0 already stored\n");
+        assert_eq!(import(good, &[]), "2 events appended, 0 already stored\n");
+        assert_eq!(import(good, &[]), "0 events appended, 2 already stored\n");
+        for more in [&["--dry-run"][..], &[]] {
+            has(import(&good.replace('3', "4"), more), "Events cannot be changed");
+        }
+        has(import("slip,member,fine\n1.0,A,2\n", &["--dry-run"]), "rows count twice: line 2");
+        let first: Value =
+            serde_json::from_str(store.says(&["--json", "read", "slips"]).lines().next().unwrap()).unwrap();
+        store.says(&["revert", "slips", first["id"].as_str().unwrap()]);
+        has(import(good, &[]), "1 event of the file, already stored but reverted");
+        assert_eq!(store.says(&["read", "slips", "--type", "gundb.Reverted"]).lines().count(), 1);
+        assert_eq!(import("slip,member,fine\n7.0,A,2\n", &[]), "1 event appended, 0 already stored\n");
+        has(import("slip,member,fine\n7,A,2\n", &[]), "rows count twice");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn dry_run_of_an_import_needs_the_rights_that_the_import_needs() {
+    let (cluster, directory) = (Cluster::start(&Postgres::fifteen(), &[]), tempfile::tempdir().expect("a directory"));
+    let shop = cluster.database("shop").await;
+    shop.run("SELECT gundb.create_stream('slips'); CREATE TABLE t (k int PRIMARY KEY); SELECT gundb.track_table('t')")
+        .await;
+    shop.run("CREATE ROLE reader LOGIN; GRANT SELECT ON slips TO reader").await;
+    shop.run("CREATE ROLE writer LOGIN; GRANT INSERT ON slips TO writer").await;
+    let file = directory.path().join("slips.csv");
+    std::fs::write(&file, "k\n1\n").expect("a file");
+    for (role, stream, works) in [("postgres", "t", false), ("reader", "slips", false), ("writer", "slips", true)] {
+        let store = Store { at: url(cluster.home(), role, "shop") };
+        let import = ["append", stream, "Fined", "--csv", file.to_str().unwrap(), "--id-columns", "k"];
+        for more in [&["--dry-run"][..], &[]] {
+            let output = store.run(&[&import, more].concat(), "");
+            assert_eq!(output.status.success(), works, "{role} {more:?}: {output:?}");
+        }
+    }
 }

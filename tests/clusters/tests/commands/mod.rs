@@ -4,6 +4,7 @@ mod advice;
 #[path = "../../../../crates/node/tests/processes/browser.rs"]
 mod browser;
 mod console;
+mod console_decisions;
 mod console_warnings;
 mod delivery;
 mod dumps;

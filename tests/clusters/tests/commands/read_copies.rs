@@ -25,3 +25,22 @@ async fn device_warns_of_views_that_miss_changes_or_the_default_of_a_later_colum
     world.sync(&kiosk);
     assert!(!health().contains("lacks the default"));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn device_that_looks_for_a_table_gets_the_command_of_its_read_copy() {
+    let world = World::new().await;
+    world.hub.run(r#"CREATE TABLE book (id int PRIMARY KEY, "It's" text, lent int, price numeric(5, 2))"#).await;
+    world
+        .hub
+        .run("INSERT INTO book VALUES (1, 'Atlas', 2, 9.5); SELECT gundb.track_table_with('book', sum => '{lent}')")
+        .await;
+    world.hub.run("UPDATE book SET lent = lent + 1").await;
+    let kiosk = world.enrol("kiosk").await;
+    world.sync(&kiosk);
+    let said = world.device(&kiosk, &["view", "show", "book"]);
+    let (_, command) = said.split_once("read copy: gundb ").unwrap_or_else(|| panic!("{said}"));
+    has(world.device(&kiosk, &["view", "define", "books", "SELECT * FROM book"]), command);
+    let line = format!("{} --store {} {command}", env!("CARGO_BIN_EXE_command"), world.path(&kiosk));
+    assert!(std::process::Command::new("sh").args(["-c", &line]).status().unwrap().success());
+    has(world.device(&kiosk, &["view", "show", "book_rows"]), "1   Atlas  3     9.5");
+}

@@ -6,6 +6,7 @@ use crate::command::append::records::{Record, Records};
 use crate::error::{Error, Result};
 use crate::store::New;
 use std::io::BufRead;
+use uuid::Uuid;
 
 /// The events of a table's rows.
 pub struct Rows {
@@ -35,6 +36,10 @@ impl Source for Rows {
         let mut notes = std::mem::take(&mut self.notes);
         notes.extend(self.mapping.notes());
         notes
+    }
+
+    fn respelt_ids(&mut self) -> Vec<(u64, Uuid)> {
+        std::mem::take(&mut self.mapping.respelt_ids)
     }
 
     fn warnings(&mut self) -> Vec<(String, String)> {

@@ -6,7 +6,9 @@
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
 use gundb_core::{Clock, Hlc, quantity};
+use uuid::Uuid;
 
+use crate::command::append::dry_run::DryRun;
 use crate::command::append::{layout, utc_times};
 use crate::command::{Context, warn, warn_if_ahead};
 use crate::error::{Error, Kind, Reason, Result};
@@ -27,6 +29,10 @@ pub trait Source {
     fn notes(&mut self) -> Vec<String> {
         Vec::new()
     }
+    /// Returns ids under which an earlier import may have stored the events of some lines.
+    fn respelt_ids(&mut self) -> Vec<(u64, Uuid)> {
+        Vec::new()
+    }
     /// Returns warnings about the events read so far, each with a hint.
     fn warnings(&mut self) -> Vec<(String, String)> {
         Vec::new()
@@ -37,6 +43,7 @@ pub trait Source {
 enum Message {
     Note(String),
     Warning(String, String),
+    Respelt(Vec<(u64, Uuid)>),
     Batch(Vec<(u64, New)>),
     End,
 }
@@ -44,6 +51,8 @@ enum Message {
 /// Options of an import.
 #[derive(Debug, Clone)]
 pub struct Import {
+    pub stream: String,
+    pub is_dry_run: bool,
     /// Maximum events of a batch.
     pub batch_events: usize,
     pub depends_on: Option<Clock>,
@@ -86,6 +95,7 @@ impl Import {
         let say = |message| sender.send(Ok(message)).map_err(|_| Error::new(Kind::Storage, "appending has ended"));
         let tell = |source: &mut dyn Source| {
             source.notes().into_iter().try_for_each(|note| say(Message::Note(note)))?;
+            say(Message::Respelt(source.respelt_ids()))?;
             source.warnings().into_iter().try_for_each(|(warning, hint)| say(Message::Warning(warning, hint)))
         };
         if is_file {
@@ -125,6 +135,8 @@ struct Appending<'a> {
     import: Import,
     appended: u64,
     duplicates: u64,
+    /// The duplicates whose events are reverted.
+    reverted: u64,
     /// The last line whose event is in the site.
     last_line: u64,
     /// True if all events appended so far had ids.
@@ -149,6 +161,7 @@ impl<'a> Appending<'a> {
             import,
             appended: 0,
             duplicates: 0,
+            reverted: 0,
             last_line: 0,
             have_ids: true,
             are_new: false,
@@ -162,6 +175,7 @@ impl<'a> Appending<'a> {
 
     fn all(mut self, context: &mut Context, messages: &Receiver<Result<Message>>) -> Result<()> {
         let mut has_advised = false;
+        let mut dry_run = self.import.is_dry_run.then(|| DryRun::new(self.site, &self.import.stream)).transpose()?;
         loop {
             let message =
                 messages.recv().map_err(|_| Error::new(Kind::Storage, "the file could not be read to its end"))?;
@@ -171,9 +185,26 @@ impl<'a> Appending<'a> {
                     has_advised = true;
                     warn(context, &warning, &hint);
                 }
-                Message::Batch(batch) => self.append(context, batch)?,
+                Message::Respelt(ids) => self.warn_of_respelt(context, &ids)?,
+                Message::Batch(batch) => match &mut dry_run {
+                    Some(dry_run) => self.rehearse(dry_run, batch)?,
+                    None => self.append(context, batch)?,
+                },
                 Message::End => break,
             }
+        }
+        if self.reverted > 0 {
+            let (stream, events) = (&self.import.stream, quantity(self.reverted, "event"));
+            let hint = format!(
+                "To bring them back, revert their reverts: gundb read {stream} --type gundb.Reverted lists those, and gundb revert {stream} takes their ids."
+            );
+            warn(context, &format!("views leave out {events} of the file, already stored but reverted"), &hint);
+        }
+        if let Some(dry_run) = dry_run {
+            dry_run.warnings()?.iter().for_each(|warning| context.warn(warning));
+            let line =
+                format!("{} would be appended, {} already stored", quantity(self.appended, "event"), self.duplicates);
+            return context.out.tell(serde_json::json!({ "new": self.appended, "duplicate": self.duplicates }), line);
         }
         if has_advised && self.appended > 0 && !self.have_ids {
             let hint = format!(
@@ -183,7 +214,8 @@ impl<'a> Appending<'a> {
             warn(context, "all rows were appended; appending this file again would count them twice", &hint);
         }
         if self.has_more_warnings {
-            warn(context, "there are more like these", "gundb pending lists the events that are missing in views.");
+            let hint = "gundb health names the views that ignore events, and gundb pending the events that they cannot use. Next time, try a file with --dry-run first.";
+            warn(context, "there are more like these", hint);
         }
         if let (rows @ 1.., line) = self.repeated {
             let message = format!(
@@ -198,6 +230,39 @@ impl<'a> Appending<'a> {
             return Ok(());
         }
         context.out.line(format!("{} appended, {} already stored", quantity(self.appended, "event"), self.duplicates))
+    }
+
+    /// Warns if the site has rows of the file under the ids of another spelling.
+    fn warn_of_respelt(&self, context: &Context, ids: &[(u64, Uuid)]) -> Result<()> {
+        let wanted = Vec::from_iter(ids.iter().map(|(_, id)| *id));
+        let stored = if ids.is_empty() {
+            Default::default()
+        } else {
+            if_readable(self.site.stored_data(&self.import.stream, &wanted))?
+        };
+        if let Some((line, _)) = ids.iter().find(|(_, id)| stored.contains_key(id)) {
+            let message = format!(
+                "rows count twice: line {line} is stored already, but under another id, since a number is written in another way, as 1 and 1.0"
+            );
+            warn(context, &message, "Save the file with the numbers as they were. Revert the events that count twice.");
+        }
+        Ok(())
+    }
+
+    fn count_reverted(&mut self, duplicates: &[Uuid]) -> Result<()> {
+        self.reverted += if_readable(self.site.reverted(&self.import.stream, duplicates))?.len() as u64;
+        Ok(())
+    }
+
+    fn rehearse(&mut self, dry_run: &mut DryRun, batch: Vec<(u64, New)>) -> Result<()> {
+        let (lines, mut events): (Vec<u64>, Vec<New>) = batch.into_iter().unzip();
+        if self.import.has_times {
+            utc_times::adopt_stored(self.site, &mut events)?;
+        }
+        let duplicates = dry_run.check(self.site, &events).map_err(|why| self.refused(why, &lines))?;
+        self.duplicates += duplicates.len() as u64;
+        self.appended += (events.len() - duplicates.len()) as u64;
+        self.count_reverted(&duplicates)
     }
 
     fn append(&mut self, context: &mut Context, batch: Vec<(u64, New)>) -> Result<()> {
@@ -215,6 +280,7 @@ impl<'a> Appending<'a> {
             let appended = appended.map_err(|why| self.refused(why, &lines))?;
             self.warn(context, &appended)?;
             let duplicates = appended.iter().filter(|one| one.duplicate).count() as u64;
+            self.count_reverted(&Vec::from_iter(appended.iter().filter(|one| one.duplicate).map(|one| one.id)))?;
             self.duplicates += duplicates;
             self.appended += count - duplicates;
             self.are_new = duplicates == 0;
@@ -288,4 +354,9 @@ impl<'a> Appending<'a> {
         };
         error.hint(hint)
     }
+}
+
+/// Returns nothing in place of an error that only says that the role, which may append, may not read.
+fn if_readable<T: Default>(read: Result<T>) -> Result<T> {
+    read.or_else(|error| if error.concerns_a_part() { Ok(T::default()) } else { Err(error) })
 }

@@ -15,6 +15,9 @@ use crate::command::append::totals::Totals;
 use crate::error::{Error, Kind, Result};
 use crate::store::New;
 
+/// Maximum ids that are looked up in another spelling. A file that comes again has its old rows first.
+const RESPELT_MAX: usize = 200;
+
 /// Options for the columns.
 #[derive(Debug, Clone)]
 pub struct Columns {
@@ -52,6 +55,8 @@ pub struct Mapping {
     totals: Totals,
     /// The current row's properties that are numbers.
     values: Vec<Option<f64>>,
+    /// The ids that the first rows would have if a program had written `1` as `1.0` or the reverse, by line.
+    pub respelt_ids: Vec<(u64, Uuid)>,
 }
 
 impl Columns {
@@ -115,8 +120,8 @@ impl Mapping {
         let kind = layout.type_column.as_ref().map(place).transpose()?;
         let is_unnamed = |at: &usize| layout.data.is_none() && trimmed(header.cell(*at)).is_empty();
         let unnamed = (0..header.len()).filter(is_unnamed).collect();
-        let (repeats, totals, values) = Default::default();
-        Ok(Mapping { columns, key, id, kind, header, unnamed, layout, repeats, totals, values })
+        let (repeats, totals, values, respelt_ids) = Default::default();
+        Ok(Mapping { columns, key, id, kind, header, unnamed, layout, repeats, totals, values, respelt_ids })
     }
 
     /// Returns true if a row repeats the header.
@@ -142,6 +147,9 @@ impl Mapping {
             [] => None,
             parts => Some(self.id_of(&kind, &self.parts(row, parts, "id")?, 0)),
         };
+        if id.is_some() && self.respelt_ids.len() < RESPELT_MAX {
+            self.respell(row, &kind)?;
+        }
         self.values.clear();
         let mut data = String::from("{");
         for column in &mut self.columns {
@@ -230,6 +238,27 @@ impl Mapping {
             name.push(Value::from(repeat));
         }
         Uuid::new_v5(&StreamId::of_name(&self.layout.stream).0, Value::from(name).to_string().as_bytes())
+    }
+
+    /// Notes the ids that a row would have without the zeros after its points, or with `.0` after whole numbers.
+    fn respell(&mut self, row: &Record, kind: &str) -> Result<()> {
+        let texts = match self.id.as_slice() {
+            [] => row.iter().take(row.width()).map(trimmed).collect(),
+            parts => self.parts(row, parts, "id")?,
+        };
+        let is_whole = |text: &str| text.parse::<i64>().is_ok();
+        let plain = |text: &&str| match text.split_once(['.', ',']) {
+            Some((whole, zeros)) if is_whole(whole) && zeros.chars().all(|c| c == '0') => whole.to_owned(),
+            _ => (*text).to_owned(),
+        };
+        let with_point = |text: &&str| if is_whole(text) { format!("{text}.0") } else { (*text).to_owned() };
+        for others in [Vec::from_iter(texts.iter().map(plain)), texts.iter().map(with_point).collect()] {
+            if others != texts {
+                let id = self.id_of(kind, &Vec::from_iter(others.iter().map(String::as_str)), 0);
+                self.respelt_ids.push((row.line, id));
+            }
+        }
+        Ok(())
     }
 
     /// Makes an id of all cells. Equal rows get different ids by their order.

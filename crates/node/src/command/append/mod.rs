@@ -3,6 +3,7 @@
 //! | file | content |
 //! |---|---|
 //! | `import` | appends the events of a file in batches |
+//! | `dry_run` | checks them without appending |
 //! | `lines` | events from JSON lines |
 //! | `csv` | events from the rows of a CSV file |
 //! | `records` | splits a CSV file into rows and cells |
@@ -18,6 +19,7 @@ mod cell;
 mod column;
 mod csv;
 mod dates;
+mod dry_run;
 mod import;
 mod lines;
 mod mapping;
@@ -89,6 +91,9 @@ pub struct Append {
     /// Append the rows of a CSV file with a header, one event per row; - is standard input
     #[arg(long, value_name = "FILE", group = "file", conflicts_with_all = ["data", "meta", "expected_version"])]
     csv: Option<PathBuf>,
+    /// Append nothing, and say what the site would refuse of the file, and what its views would ignore
+    #[arg(long, requires = "file")]
+    dry_run: bool,
     /// Encoding of the file, unless it is UTF-8 or UTF-16
     #[arg(long, value_enum, requires = "file")]
     encoding: Option<Encoding>,
@@ -203,6 +208,8 @@ impl Append {
     fn import(&self, context: &Context) -> Import {
         let usual = if context.url().is_some() { BATCH_EVENTS_POSTGRES } else { BATCH_EVENTS };
         Import {
+            stream: self.stream.clone(),
+            is_dry_run: self.dry_run,
             batch_events: self.batch.unwrap_or(usual).max(1),
             depends_on: self.depends_on.clone(),
             from_line: self.from_line,

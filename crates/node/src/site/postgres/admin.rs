@@ -10,6 +10,7 @@ use crate::site::admin::{
     Admin, Admission, Code, Consumer, Difference, KeyBlock, ORDER_STATES, OrderSummary, Preview, Reached,
     SITE_ADMITTED, Sharing, TableState,
 };
+use crate::site::admin::{SchemaState, ScopeState};
 use crate::site::forgetting::Forgetting;
 use crate::site::inspect::VALUE_CHARS_MAX;
 use crate::site::postgres::Database;
@@ -17,6 +18,8 @@ use crate::site::postgres::connection::{Record, Value, rubbish};
 use crate::site::postgres::consumers::ParkedEvent;
 use crate::site::postgres::figures::millis;
 use crate::site::trust::Trust;
+use gundb_core::tracked::options::TableOptions;
+use serde::de::DeserializeOwned;
 
 /// Maximum schemas whose untracked tables are examined, with a statement each.
 const SCHEMAS_MAX: usize = 20;
@@ -36,7 +39,7 @@ const TABLES: &str = "
 
 impl Database {
     /// Returns the data of the definitions of a type, oldest first, each with true if this site has written it.
-    fn defined(&self, kind: &str) -> Result<Vec<(String, bool)>> {
+    pub(super) fn defined(&self, kind: &str) -> Result<Vec<(String, bool)>> {
         // The table is created with the first definition.
         if self.connection.value("SELECT (pg_catalog.to_regclass('gundb.definition') IS NULL)::text", &[])? {
             return Ok(Vec::new());
@@ -44,6 +47,17 @@ impl Database {
         let statement = "SELECT data::text, (site IN (SELECT site FROM gundb.site WHERE runs > 0))::text
                            FROM gundb.definition WHERE type = $1 ORDER BY hlc, site";
         self.all(statement, &[Value::Text(kind)], |row| Ok((row.parsed(0)?, row.is(1)?)))
+    }
+}
+
+impl Database {
+    /// Reads a query's one column of JSON. Returns nothing if the extension is too old for a function that it needs.
+    fn documents<T: DeserializeOwned>(&self, function: &str, query: &str) -> Result<Vec<T>> {
+        if !self.has_function(function)? {
+            return Ok(Vec::new());
+        }
+        let statement = format!("SELECT document::text FROM ({query}) q (document)");
+        self.all(&statement, &[], |row| serde_json::from_str(row.text(0)?).map_err(rubbish))
     }
 }
 
@@ -188,6 +202,29 @@ impl Admin for Database {
             }
         }
         Ok(tables.into_values().collect())
+    }
+
+    fn table_options(&self) -> Result<BTreeMap<String, TableOptions>> {
+        let query = "SELECT json_build_array(\"table\"::text, coalesce(gundb.table_options(\"table\"), '{}')) FROM gundb.tracked_tables()";
+        Ok(self.documents("table_options", query)?.into_iter().collect())
+    }
+
+    fn scopes(&self) -> Result<Vec<ScopeState>> {
+        // Most sites have none, and need not be told that their role could not see them.
+        if self.defined("ScopesListed")?.is_empty() {
+            return Ok(Vec::new());
+        }
+        self.documents("scope_states", "SELECT to_json(s) FROM gundb.scope s ORDER BY s.stream")
+    }
+
+    fn schema_states(&self) -> Result<Vec<SchemaState>> {
+        let query = "
+            WITH failed AS MATERIALIZED (
+                SELECT DISTINCT ON (site) site, step AS failed_step, left(script, 20000) AS script FROM gundb.migration
+                 WHERE state = 'failed' AND EXISTS (SELECT FROM gundb.schema_status WHERE state = 'failed') ORDER BY site, step)
+            SELECT to_json(s) FROM (SELECT * FROM gundb.schema_status LEFT JOIN failed USING (site)) s
+             ORDER BY s.state = 'done', s.site";
+        self.documents("schema_states", query)
     }
 
     fn key_blocks(&self) -> Result<Vec<KeyBlock>> {

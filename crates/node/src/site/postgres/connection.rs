@@ -244,6 +244,10 @@ impl Connection {
 
     /// Returns the warnings since the last call.
     pub fn warnings(&self) -> Vec<String> {
+        self.warnings_with_hints().into_iter().map(|warning| warning.message).collect()
+    }
+
+    pub fn warnings_with_hints(&self) -> Vec<gundb_transport::postgres::link::Warning> {
         std::mem::take(&mut *self.connected.warnings.lock().unwrap_or_else(PoisonError::into_inner))
     }
 

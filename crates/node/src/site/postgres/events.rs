@@ -95,6 +95,12 @@ pub fn append(connection: &Connection, events: &[New], depends_on: Option<&Clock
     connection.rows(statement, &values)?.iter().map(row).collect()
 }
 
+/// Raises the errors of an INSERT that concern no row: a missing right, a standby, the history of a table.
+pub fn insert_nothing(connection: &Connection, stream: &str) -> Result<()> {
+    let statement = format!("INSERT INTO {} (type) SELECT '' WHERE false", table_of(connection, stream)?);
+    connection.affected(&statement, &[]).map(drop)
+}
+
 /// Appends events with one INSERT, which is faster than `append_batch` but does not report the result for each event.
 /// Returns false, and appends nothing, if the site does not accept all of them as new events.
 pub fn insert(connection: &Connection, events: &[New]) -> Result<bool> {

@@ -4,6 +4,7 @@ use gundb_transport::fault::Fault;
 use gundb_transport::postgres::Target;
 
 use crate::error::{Error, Kind};
+use crate::site::postgres::rights;
 
 /// Converts an error of a connection attempt.
 pub fn of_dialling(fault: Fault) -> Error {
@@ -38,7 +39,7 @@ pub fn of_statement(error: tokio_postgres::Error, target: &Target) -> Error {
     let error = Error { sqlstate: Some(code.to_owned()), ..Error::new(kind_of(code), message) };
     match (said.hint(), code) {
         (Some(hint), _) => error.hint(hint),
-        (None, "42501") => error.hint("Ask the database's owner for GRANT, or for SELECT gundb.grant_admin(role);"),
+        (None, "42501") => error.hint(rights::hint(said.message(), &target.user)),
         (None, "42883") => error.hint("The extension may be older than this program: ALTER EXTENSION gundb UPDATE;"),
         (None, _) => error,
     }

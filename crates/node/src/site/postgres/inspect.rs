@@ -1,12 +1,15 @@
 //! [`Inspect`] for a database.
 
+use std::collections::BTreeMap;
+
 use gundb_core::Dot;
 use uuid::Uuid;
 
 use crate::error::Result;
 use crate::site::ReadEvent;
 use crate::site::inspect::{
-    Cells, Conflict, Inspect, Selection, Side, Step, StreamSize, Table, VALUE_CHARS_MAX, ViewState,
+    Cells, Conflict, Inspect, Selection, Side, Step, StreamSize, TRANSACTION_EVENTS_MAX, Table, Transaction,
+    VALUE_CHARS_MAX, ViewState,
 };
 use crate::site::postgres::connection::{Record, Value, quoted, rubbish};
 use crate::site::postgres::range::order_by;
@@ -27,6 +30,13 @@ fn cells_of(object: &str) -> String {
     format!(
         "(SELECT pg_catalog.json_agg(ARRAY[c.key, pg_catalog.left(c.value, {VALUE_CHARS_MAX})])
             FROM pg_catalog.json_each_text({object}) c)::text"
+    )
+}
+
+/// Returns the expression for the name of a dot's stream.
+fn stream_name_of(dot: &str) -> String {
+    format!(
+        "(SELECT pg_catalog.jsonb_object_agg(gundb.stream_id(name), name) FROM gundb.stream_table) ->> gundb.stream_of({dot})::text"
     )
 }
 
@@ -52,6 +62,28 @@ impl Database {
         let columns = [&[cells_of("pg_catalog.row_to_json(r.*)")], columns].concat().join(", ");
         let page = format!("SELECT * FROM {table} r {order_by} OFFSET {skipped} LIMIT {rows_max}");
         self.connection.rows(&format!("SELECT {columns} FROM ({page}) r {order_by}"), &[])
+    }
+
+    /// Returns the group of each table with scopes, by its own stream.
+    fn groups_of_scopes(&self) -> Result<BTreeMap<String, String>> {
+        let all = self.defined("ScopesListed")?.into_iter().filter_map(|(data, _)| {
+            let data: serde_json::Value = serde_json::from_str(&data).ok()?;
+            Some((data["stream"].as_str()?.to_owned(), data["group"].as_str()?.to_owned()))
+        });
+        Ok(all.collect())
+    }
+
+    fn kept_views(&self) -> Result<Vec<String>> {
+        if !self.has_function("view_is_kept")? {
+            return Ok(Vec::new());
+        }
+        let statement = "SELECT relation::text FROM gundb.view_definitions() WHERE gundb.view_is_kept(relation)";
+        self.all(statement, &[], |row| row.parsed(0))
+    }
+
+    /// Returns false if the extension is too old for one of its functions.
+    pub(super) fn has_function(&self, name: &str) -> Result<bool> {
+        self.connection.value("SELECT (pg_catalog.to_regproc('gundb.' || $1) IS NOT NULL)::text", &[Value::Text(name)])
     }
 
     fn has_index_on_hlc(&self, table: &str) -> Result<bool> {
@@ -155,10 +187,44 @@ impl Inspect for Database {
                                   WHERE a.attrelid = t.\"table\" AND a.attnum = i.indkey[place])::text
                            FROM gundb.tracked_tables() t
                           ORDER BY 1";
+        let (groups, kept) = (self.groups_of_scopes()?, self.kept_views()?);
         self.all(statement, &[], |row| {
-            let tracked_key = row.optional(2)?.map(serde_json::from_str).transpose().map_err(rubbish)?;
-            Ok(Table { name: row.parsed(0)?, stream: row.parsed(1)?, tracked_key })
+            let (name, stream) = (row.parsed(0)?, row.parsed(1)?);
+            let tracked_key: Option<_> = row.optional(2)?.map(serde_json::from_str).transpose().map_err(rubbish)?;
+            let (group, is_kept) = (tracked_key.as_ref().and(groups.get(&stream)).cloned(), kept.contains(&name));
+            Ok(Table { name, stream, tracked_key, group, is_kept })
         })
+    }
+
+    fn foreign_keys(&self) -> Result<Vec<[String; 2]>> {
+        let statement = "SELECT conrelid::regclass::text, confrelid::regclass::text FROM pg_catalog.pg_constraint WHERE contype = 'f'";
+        self.all(statement, &[], |row| Ok([row.parsed(0)?, row.parsed(1)?]))
+    }
+
+    fn transaction(&self, stream: &str, Dot { site, lane, seq, .. }: &Dot) -> Result<Transaction> {
+        let table = events::table_of(&self.connection, stream)?;
+        let statement =
+            format!("SELECT xact::text FROM ONLY {table} WHERE (site, lane, seq) = ('{site}', '{lane}', {seq})");
+        let xact: String = self.connection.value(&statement, &[])?;
+        let statement = format!(
+            "SELECT t.name FROM gundb.transaction_span s LEFT JOIN gundb.stream_table t ON gundb.stream_id(t.name) = s.stream
+              WHERE s.site = '{site}' AND s.xact = $1::gundb.hlc AND t.name IS DISTINCT FROM 'gundb'
+              UNION SELECT $2"
+        );
+        let streams = self.all(&statement, &[Value::Text(&xact), Value::Text(stream)], |row| row.owned(0))?;
+        let mut transaction = Transaction { events: Vec::new(), is_whole: streams.iter().all(Option::is_some) };
+        for name in streams.into_iter().flatten() {
+            let statement = format!(
+                "SELECT {} FROM ONLY {} e WHERE e.site = '{site}' AND e.xact = $2::gundb.hlc ORDER BY e.hlc LIMIT {TRANSACTION_EVENTS_MAX} + 1",
+                event_columns(VALUE_CHARS_MAX),
+                events::table_of(&self.connection, &name)?
+            );
+            let events = self.all(&statement, &[Value::Text(&name), Value::Text(&xact)], events::event)?;
+            transaction.is_whole &= events.len() <= TRANSACTION_EVENTS_MAX;
+            transaction.events.extend(events.into_iter().map(|event| (name.clone(), event)));
+        }
+        transaction.events.sort_by_key(|(_, event)| event.hlc);
+        Ok(transaction)
     }
 
     fn rows(
@@ -211,10 +277,13 @@ impl Inspect for Database {
 
     fn history(&self, table: &Table, key: &str) -> Result<Vec<Step>> {
         let cells_of_row = cells_of("h.\"row\"::json");
-        let statement =
-            format!("SELECT h.id::text, h.hlc::text, {cells_of_row} FROM gundb.view_history($1::regclass, $2) h");
+        let statement = format!(
+            "SELECT h.id::text, h.hlc::text, {cells_of_row}, {} FROM gundb.view_history($1::regclass, $2) h",
+            stream_name_of("h.dot")
+        );
         self.all(&statement, &[Value::Text(&table.name), Value::Text(key)], |row| {
-            Ok(Step { id: row.parsed(0)?, hlc: row.parsed(1)?, row: cells(row, 2)? })
+            let stream = row.owned(3)?.unwrap_or_else(|| table.stream.clone());
+            Ok(Step { id: row.parsed(0)?, stream, hlc: row.parsed(1)?, row: cells(row, 2)? })
         })
     }
 
@@ -229,9 +298,8 @@ impl Inspect for Database {
         };
         let statement = format!(
             "SELECT kind, key, \"column\", gundb.id_of(winner)::text, winner_value, gundb.id_of(other)::text, other_value,
-                    (SELECT pg_catalog.jsonb_object_agg(gundb.stream_id(name), name) FROM gundb.stream_table)
-                        ->> gundb.stream_of(winner)::text
-               FROM ({found}) c"
+                    {} FROM ({found}) c",
+            stream_name_of("winner")
         );
         self.all(&statement, &[Value::Text(&table.name), Value::Maybe(key)], |row| {
             let side = |at| Ok::<_, crate::Error>(Side { id: row.parsed(at)?, value: row.owned(at + 1)? });

@@ -12,6 +12,7 @@
 //! | [`consumers`] | parked events, and what waits for consumers |
 //! | `views` | views and their rows |
 //! | `range` | selections of rows as SQL |
+//! | `rights` | the right that a role lacks |
 //! | `values` | column values, parsed from PostgreSQL's JSON |
 //! | `bundles` | export and import of bundles |
 //! | `figures` | statistics, pending events, damage |
@@ -34,6 +35,7 @@ mod inspect;
 pub mod left_out;
 mod peers;
 mod range;
+mod rights;
 mod values;
 pub(super) mod views;
 
@@ -173,6 +175,10 @@ impl Site for Database {
             }
             _ => why,
         })
+    }
+
+    fn check_append(&self, stream: &str) -> Result<()> {
+        events::insert_nothing(&self.connection, stream)
     }
 
     fn insert(&self, events: &[New]) -> Result<bool> {

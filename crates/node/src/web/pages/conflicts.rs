@@ -1,6 +1,6 @@
 //! The page Conflicts: both values, who wrote them, and a button for each.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use maud::{Markup, html};
@@ -11,6 +11,7 @@ use crate::site::ReadEvent;
 use crate::site::inspect::{Conflict, Inspect, SEARCH_MAX, Side, Table};
 use crate::web::action::Action;
 use crate::web::age::Age;
+use crate::web::pages::overlap::Overlapping;
 use crate::web::pages::{origin, row_address, table_link};
 use crate::web::paging::Paging;
 use crate::web::parts::{PAIR_CHARS_MAX, Tone, empty, notice};
@@ -36,13 +37,18 @@ pub struct Listed {
     other: Option<ReadEvent>,
     /// Number of the row's other conflicts that end if this one is settled by keeping the row as it is.
     closed_too: u64,
+    /// The stream of both events.
+    stream: String,
+    /// The two transactions of an overlap, if they were read.
+    transactions: Option<[Overlapping; 2]>,
 }
 
 impl Found {
     pub fn read(site: &dyn Inspect) -> Result<Found> {
         let mut found = Found { conflicts: Vec::new(), left_out: Vec::new() };
         let begun = Instant::now();
-        for table in site.tables()? {
+        let tables = site.tables()?;
+        for table in tables.iter().cloned() {
             let conflicts = if begun.elapsed() < 2 * SEARCH_MAX {
                 site.conflicts(&table, None)
             } else {
@@ -53,6 +59,7 @@ impl Found {
                 listed => found.conflicts.extend(listed?),
             }
         }
+        Listed::read_transactions(site, &tables, &mut found.conflicts)?;
         Ok(found)
     }
 
@@ -67,7 +74,7 @@ impl Found {
 
     /// Returns the overlapping transactions.
     pub fn overlaps(&self) -> impl Iterator<Item = &Listed> {
-        self.conflicts.iter().filter(|listed| listed.conflict.kind == "overlap")
+        self.conflicts.iter().filter(|listed| listed.is_overlap())
     }
 
     /// Returns the writes that gave way to a row with the same unique value.
@@ -119,9 +126,35 @@ impl Listed {
             winner: events.get(&conflict.winner.id).cloned(),
             other: events.get(&conflict.other.id).cloned(),
             closed_too: of_row.get(&conflict.key).map_or(0, |all| all - 1),
+            stream: conflict.scope.clone().unwrap_or_else(|| table.stream.clone()),
+            transactions: None,
             conflict,
         });
-        Ok(listed.collect())
+        // Two transactions overlap once, in however many columns.
+        let mut pairs = BTreeSet::new();
+        let is_new = |one: &Listed| !one.is_overlap() || pairs.insert([one.conflict.winner.id, one.conflict.other.id]);
+        Ok(listed.filter(is_new).collect())
+    }
+
+    fn is_overlap(&self) -> bool {
+        self.conflict.kind == "overlap"
+    }
+
+    /// Reads the transactions of the first overlaps.
+    pub fn read_transactions(site: &dyn Inspect, tables: &[Table], all: &mut [Listed]) -> Result<()> {
+        let begun = Instant::now();
+        for one in all.iter_mut().filter(|one| one.is_overlap()).take(CONFLICTS_MAX) {
+            let (Some(winner), Some(other)) = (&one.winner, &one.other) else { continue };
+            let read = |event| Overlapping::read(site, tables, &one.stream, event);
+            match read(winner).and_then(|first| Ok([first, read(other)?])) {
+                Err(error) if error.concerns_a_part() => {}
+                both => one.transactions = Some(both?),
+            }
+            if begun.elapsed() > SEARCH_MAX {
+                break;
+            }
+        }
+        Ok(())
     }
 
     pub fn shown(&self, viewer: &Viewer) -> Markup {
@@ -148,14 +181,18 @@ impl Listed {
         html! {
             section.card.conflict {
                 h2 {
-                    "Conflict in " @if let Some(column) = column { code { (short_name(column)) } " of " }
+                    @if self.is_overlap() { "Overlap in " } @else { "Conflict in " } @if let Some(column) = column { code { (short_name(column)) } " of " }
                     a href=(row_address(&self.table, key)) { (short_name(&self.table)) " " (short_name(key)) }
                 }
                 @if let Some(advice) = advice { p { (advice) } }
                 @if self.closed_too > 0 {
                     p { "Keeping the row as it is also closes its " (count(self.closed_too, "other conflict")) "." }
                 }
-                div.sides { (side("Shown now", winner, &self.winner, keep, other)) (side("Not shown", other, &self.other, take, winner)) }
+                @if let Some(both) = &self.transactions { div.sides { @for one in both { (one.shown(viewer)) } } }
+                @else {
+                    div.sides { (side("Shown now", winner, &self.winner, keep, other)) (side("Not shown", other, &self.other, take, winner)) }
+                    @if self.is_overlap() { p { "The page of the row shows both transactions, if you may read their tables." } }
+                }
                 @if advice.is_some() { p.buttons { (viewer.button(&Action::Close { table: self.table.clone(), key: key.clone() })) } }
             }
         }
@@ -177,7 +214,7 @@ fn advice(conflict: &Conflict) -> Option<&'static str> {
         }
         "overlap" => {
             "One server would have made one of these transactions wait for the other. The rest of both stands, so an act \
-             may count twice, or only in part. Correct that in your application, then accept the row."
+             may count twice, or only in part. Revert one of them. Or correct it in your application, then accept the row."
         }
         "repeated" => "This change has come again after its history was closed, and counts twice. Correct the row.",
         "twice" => "Both inserted this row, and its sum has both amounts. If they mean one thing, revert one insert.",

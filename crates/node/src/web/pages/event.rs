@@ -154,7 +154,8 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     let context = Context::read(site, &stream, std::slice::from_ref(&event))?;
     let has_its_key = |table: &Table| {
         let is_by_key = || site.view(&table.name).is_ok_and(|view| view.definition.key.trim() == "@key");
-        table.stream == stream && (table.tracked_key.is_some() || is_by_key())
+        event.key.as_deref().is_some_and(|key| table.row_key(&stream, key).is_some())
+            && (table.tracked_key.is_some() || is_by_key())
     };
     let tables: Vec<Table> = site.tables()?.into_iter().filter(has_its_key).collect();
     let (events, words) = (address("/events", &[("stream", &stream)]), context.words(&event));
@@ -173,7 +174,7 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
             of_key(&|key| {
                 html! {
                     @for (at, table) in tables.iter().enumerate() {
-                        @if at > 0 { ", " } a href=(row_address(&table.name, key)) { (name(&table.name)) }
+                        @if at > 0 { ", " } a href=(row_address(&table.name, table.row_key(&stream, key).unwrap_or(key))) { (name(&table.name)) }
                     }
                 }
             }),

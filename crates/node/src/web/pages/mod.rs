@@ -11,9 +11,11 @@ mod figures;
 pub mod forgetting;
 pub mod invite;
 pub mod order;
+pub mod overlap;
 pub mod pending;
 pub mod row;
 pub mod rows;
+mod sharing;
 pub mod site;
 pub mod sites;
 pub mod streams;
@@ -24,6 +26,7 @@ use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
 use crate::site::ReadEvent;
+use crate::site::inspect::Table;
 use crate::site::trust::Rows;
 use crate::web::form::{address, required};
 use crate::web::overview::Overview;
@@ -65,6 +68,16 @@ fn texts<const N: usize>(rows: Rows) -> Vec<[String; N]> {
 
 fn stream_link(stream: &str) -> Markup {
     html! { a href=(address("/events", &[("stream", stream)])) { (name(stream)) } }
+}
+
+/// Shows a link to the events of a view or a table. Those of a table with scopes are in several streams.
+fn events_link(table: &Table) -> Markup {
+    match &table.group {
+        Some(group) => {
+            html! { a href=(address("/streams", &[("name", &format!("{group}/"))])) { (name(&format!("{group}/…"))) } }
+        }
+        None => stream_link(&table.stream),
+    }
 }
 
 fn table_link(table: &str) -> Markup {

@@ -1,5 +1,7 @@
 //! The page of one row: each of its states, with the event that led to it.
 
+use std::collections::BTreeMap;
+
 use maud::{Markup, html};
 use uuid::Uuid;
 
@@ -43,21 +45,34 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     let newest_first: Vec<(usize, &Step)> = (1..=steps.len()).rev().zip(steps.iter().rev()).collect();
     let paging = Paging::of(query, steps.len(), CHANGES_MAX);
     let listed = paging.entries(&newest_first);
-    let ids: Vec<Uuid> = listed.iter().map(|(_, step)| step.id).chain([step.id]).collect();
-    let events = site.events(&shown.stream, &ids, 0)?;
-    let context = Context::read(site, &shown.stream, &events)?;
-    let event_of = |step: &Step| events.iter().find(|event| event.id == step.id);
-    let conflicts = Listed::of(site, &shown, site.conflicts(&shown, Some(&key))?)?;
+    // A row that has changed its scope has events in several streams.
+    let mut ids = BTreeMap::<&str, Vec<Uuid>>::new();
+    for step in listed.iter().map(|(_, step)| *step).chain([step]) {
+        ids.entry(&step.stream).or_default().push(step.id);
+    }
+    let mut streams = BTreeMap::new();
+    for (stream, ids) in ids {
+        let events = site.events(stream, &ids, 0)?;
+        streams.insert(stream, (Context::read(site, stream, &events)?, events));
+    }
+    let event_of = |step: &Step| {
+        let (context, events) = streams.get(step.stream.as_str())?;
+        Some((events.iter().find(|event| event.id == step.id)?, context))
+    };
+    let mut conflicts = Listed::of(site, &shown, site.conflicts(&shown, Some(&key))?)?;
+    if !conflicts.is_empty() {
+        Listed::read_transactions(site, &site.tables()?, &mut conflicts)?;
+    }
     let here = row_address(&shown.name, &key);
     let line = |(number_of_step, step): &(usize, &Step)| {
         let (event, before) = (event_of(step), number_of_step.checked_sub(2).and_then(|place| steps.get(place)));
         vec![
             html! { a href={ (here) "&at=" (number_of_step) } { "Change " (number(*number_of_step as u64)) } },
             html! {
-                @if let Some(event) = event { a href=(event_address(&shown.stream, event.id)) { (context.title(event)) } " " (context.marks(event)) }
+                @if let Some((event, context)) = event { a href=(event_address(&step.stream, event.id)) { (context.title(event)) } " " (context.marks(event)) }
             },
             changes(step.row.as_ref(), before.and_then(|before| before.row.as_ref())),
-            event.map(|event| author(event, viewer.overview())).unwrap_or_default(),
+            event.map(|(event, _)| author(event, viewer.overview())).unwrap_or_default(),
             time(step.hlc.millis()),
         ]
     };
@@ -90,10 +105,10 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
                     " " small { "As its events give it" }
                 }
                 (state(step.row.as_ref(), before.last().and_then(|before| before.row.as_ref())))
-                @if let Some(event) = event_of(step) {
+                @if let Some((event, context)) = event_of(step) {
                     p.card.paging {
                         span { (context.title(event)) " " (origin(event, viewer.overview())) }
-                        (undo(viewer, &shown.stream, event, context.is_reverted(event.id)))
+                        (undo(viewer, &step.stream, event, context.is_reverted(event.id)))
                     }
                 }
             }
@@ -110,7 +125,10 @@ fn deviation(viewer: &Viewer, site: &dyn Inspect, shown: &Table, key: &str) -> M
     // An edge node knows only the view that differs.
     let may_differ = differences.iter().any(|one| one.table == shown.name && one.key.is_none());
     differences.retain(|one| one.table == shown.name && one.key.as_deref() == Some(key));
-    let is_its = |one: &&Waiting| one.stream.as_ref() == Some(&shown.stream) && one.pending.key.as_deref() == Some(key);
+    let is_its = |one: &&Waiting| {
+        let place = one.stream.as_deref().zip(one.pending.key.as_deref());
+        place.is_some_and(|(stream, of_event)| shown.row_key(stream, of_event) == Some(key))
+    };
     let is_of_table = |one: &&Waiting| shown.tracked_key.is_some() || one.pending.view.as_ref() == Some(&shown.name);
     html! {
         @if let Some(error) = &error {

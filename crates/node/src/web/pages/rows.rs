@@ -2,6 +2,7 @@
 
 use gundb_core::fold::Fold;
 use gundb_core::health::Code;
+use gundb_core::tracked::options::{self, TableOptions};
 use gundb_core::view::ColumnType;
 use maud::{Markup, html};
 
@@ -10,12 +11,13 @@ use crate::site::inspect::{Cells, Inspect, ViewState};
 use crate::view::View;
 use crate::view::range::RowOrder;
 use crate::web::form::{address, filled, required};
-use crate::web::pages::{row_address, stream_link};
+use crate::web::pages::sharing::options_in_words;
+use crate::web::pages::{events_link, row_address};
 use crate::web::paging::Paging;
 use crate::web::parts::table::{Column, SortLink, sortable_table};
 use crate::web::parts::{Tone, crumbs, empty, error_text, link_button, notice, readable, snippet};
 use crate::web::section::Section;
-use crate::web::text::{count, moment, name, value};
+use crate::web::text::{count, moment, name, sentence, value};
 use crate::web::viewer::Viewer;
 
 /// Maximum rows on one page.
@@ -46,7 +48,7 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
         Ok((0, _)) => empty(
             Section::Tables.icon(),
             "No rows yet",
-            html! { "They appear as events are appended to " (stream_link(&shown.stream)) "." },
+            html! { "They appear as events are appended to " (events_link(&shown)) "." },
         ),
         found => {
             let (total, rows) = found?;
@@ -63,9 +65,12 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
         (crumbs(&[("/tables", html! { "Tables" })]))
         h1 { (name(&shown.name)) }
         p.lead {
-            @if shown.tracked_key.is_some() { "A shared table, whose changes are the events of " } @else { "A view of the stream " }
-            (stream_link(&shown.stream)) ". Open a row to see its history."
+            @if shown.tracked_key.is_some() { "A shared table, whose changes are the events of " } @else if shown.is_kept { "A kept view of the stream " } @else { "A view of the stream " }
+            (events_link(&shown)) ". "
+            @if shown.is_kept { "It keeps what dropped events gave. " }
+            "Open a row to see its history."
         }
+        @if shown.tracked_key.is_some() { (readable(site.table_options(), |all| all.get(&shown.name).map(options).unwrap_or_default())?) }
         @if let Some(before_ms) = partial_before_ms {
             @let body = html! { p { "This site does not keep its events from before " (moment(before_ms)) "." } };
             (notice(Tone::Unknown, &html! { "This view is partial" }, &body, &html! {}))
@@ -81,6 +86,21 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
         }
         (list)
     })
+}
+
+/// Shows the options of a tracked table.
+fn options(given: &TableOptions) -> Markup {
+    let columns = |lead: &str, all| {
+        Some(options::listed(all).join(", ")).filter(|all| !all.is_empty()).map(|all| format!("{lead} {all}."))
+    };
+    let keys = given.is_interleaved().then(|| format!("Keys are interleaved, for up to {} sites.", given.site_count()));
+    let others = [columns("Changes are added up in", &given.sum), columns("Local columns:", &given.exclude), keys];
+    let sentences = Vec::from_iter(options_in_words(given).into_iter().chain(others.into_iter().flatten()));
+    html! {
+        @if !sentences.is_empty() {
+            details.more.definition open { summary { "Options" } @for text in &sentences { p { (sentence(text)) } } }
+        }
+    }
 }
 
 /// Shows the events that a view lacks, its version and its definition.

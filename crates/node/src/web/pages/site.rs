@@ -24,7 +24,7 @@ use crate::web::problem::Problem;
 use crate::web::section::Section;
 use crate::web::site_state::{OtherSite, State};
 use crate::web::text::{
-    abridged, advice, age, ago, brief, bytes, capitalized, count, interval, message, name, number, sentence,
+    abridged, advice, age, ago, brief, bytes, capitalized, count, interval, message, name, number, sentence, short_list,
 };
 use crate::web::viewer::Viewer;
 
@@ -109,6 +109,18 @@ fn reported(status: Option<&SiteStatus>) -> [(&'static str, Markup); 2] {
     [("Software", software.map(name).unwrap_or_default()), ("Free disk", html! { (disk_free.unwrap_or_default()) })]
 }
 
+/// Shows the streams that a filter lets through.
+fn streams(patterns: &[String]) -> Markup {
+    let scopes = Vec::from_iter(patterns.iter().filter_map(|pattern| pattern.strip_prefix("*/")));
+    let exactly = html! { code { (sentence(&patterns.join(", "))) } };
+    match patterns {
+        [] => html! { "Nothing" },
+        [all] if all == "*" => html! { "All streams" },
+        _ if scopes.is_empty() => exactly,
+        _ => html! { "Of the scopes, only " (short_list(&scopes, BEHIND_MAX)) br; small.soft { (exactly) } },
+    }
+}
+
 fn details(viewer: &Viewer, other: &OtherSite, expected_ms: Option<u64>, key: Markup) -> Markup {
     let (now_ms, [to_send, to_receive]) = (viewer.overview().now_ms, other.lags());
     let of_peer = |show: &dyn Fn(&PeerStatus) -> Option<Markup>| other.peer.and_then(show).unwrap_or_default();
@@ -122,6 +134,8 @@ fn details(viewer: &Viewer, other: &OtherSite, expected_ms: Option<u64>, key: Ma
         ("Expected within", html! { (expected_ms.map(interval).unwrap_or_default()) }),
         ("Last report", reported_ms.map_or_else(|| faint("none"), |at_ms| html! { (ago(now_ms, at_ms)) })),
         ("Link", other.route()),
+        ("Gets", of_peer(&|peer| peer.gets.as_deref().map(streams))),
+        ("May send", of_peer(&|peer| peer.may_send.as_deref().map(streams))),
         ("May pass on events", of_peer(&|peer| peer.accepts_any.map(whose))),
     ];
     let identity = [

@@ -72,14 +72,16 @@ pub fn page(listed: &Listed, age: Age, query: &str) -> Markup {
             @else if chosen.is_empty() { (empty(MAGNIFIER, "No stream matches", html! {})) }
             @else { (table(&columns, paging.entries(&chosen).iter().map(|stream| row(stream, listed, total_bytes)))) }
             (paging.links())
-            @if !retained.is_empty() { (retention(&retained)) }
+            @if !retained.is_empty() { (retention(&retained, listed.tables.as_deref().unwrap_or_default())) }
         }
     }
 }
 
-fn retention(streams: &[&RetainedStream]) -> Markup {
+fn retention(streams: &[&RetainedStream], tables: &[Table]) -> Markup {
     let columns = ["Stream", "Keeps", "Keeper", "Views since", "Held up by"].map(Column::Text);
     let row = |one: &&RetainedStream| {
+        let views = tables.iter().filter(|view| view.stream == one.stream && view.tracked_key.is_none());
+        let (kept, others): (Vec<_>, Vec<_>) = views.partition(|view| view.is_kept);
         vec![
             stream_link(&one.stream),
             one.keep_ms.map_or_else(
@@ -87,7 +89,10 @@ fn retention(streams: &[&RetainedStream]) -> Markup {
                 |keep_ms| html! { (interval(keep_ms)) },
             ),
             one.kept_by.as_deref().map_or_else(|| faint("none"), name),
-            html! { (one.since_ms.map(moment).unwrap_or_default()) },
+            html! {
+                @if kept.is_empty() || !others.is_empty() { (one.since_ms.map(moment).unwrap_or_default()) " " }
+                @if !kept.is_empty() { (faint(if others.is_empty() { "the beginning: all are kept" } else { "except the kept ones" })) }
+            },
             one.held_up_by.as_deref().map(name).unwrap_or_default(),
         ]
     };
@@ -99,7 +104,7 @@ fn retention(streams: &[&RetainedStream]) -> Markup {
 
 fn row(stream: &StreamSize, listed: &Listed, total_bytes: u64) -> Vec<Markup> {
     let size = |size: Option<u64>| html! { (size.map(bytes).unwrap_or_default()) };
-    let tables = listed.tables.iter().flatten().filter(|table| table.stream == stream.name);
+    let tables = listed.tables.iter().flatten().filter(|table| table.shows(&stream.name));
     vec![
         stream_link(&stream.name),
         stream.events.map_or_else(|| faint("unknown"), |events| html! { (number(events)) }),

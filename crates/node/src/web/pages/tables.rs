@@ -1,6 +1,9 @@
 //! The page Tables: which tables are shared and which not, what differs or has clashed, views, and blocks of keys.
 
+use std::collections::BTreeMap;
+
 use gundb_core::health::{self, Check, Code};
+use gundb_core::tracked::options::TableOptions;
 use maud::{Markup, html};
 
 use crate::error::Result;
@@ -11,11 +14,11 @@ use crate::web::form::filled;
 use crate::web::pages::conflicts::{Found, Listed};
 use crate::web::pages::figures::{Comparison, comparison};
 use crate::web::pages::row::compared;
-use crate::web::pages::{row_address, stream_link, table_link};
+use crate::web::pages::{events_link, row_address, sharing, stream_link, table_link};
 use crate::web::paging::Paging;
 use crate::web::parts::table::{Column, table};
 use crate::web::parts::{
-    Tone, accent_pill, bar, empty, faint, instructions, notice, pill, readable, search, setting, snippet,
+    Tone, accent_pill, bar, empty, faint, instructions, link_button, notice, pill, readable, search, setting, snippet,
 };
 use crate::web::problem::Problem;
 use crate::web::section::Section;
@@ -53,26 +56,28 @@ fn sections(
     let is_chosen = |name: &str| name.to_lowercase().contains(&part.to_lowercase());
     let states = site.table_states();
     let total = states.as_ref().map_or(0, Vec::len) + with_rows.iter().filter(|one| one.tracked_key.is_none()).count();
-    let differences = site.differences();
+    let (differences, options) = (site.differences(), site.table_options().unwrap_or_default());
     let has_differences = differences.as_ref().is_ok_and(|all| !all.is_empty());
     let refused = states.as_deref().ok().and_then(refused);
     let has_clashes = conflicts.is_some_and(|found| found.clashes().next().is_some());
     Ok(html! {
         (readable(differences, |all| self::differences(viewer, &all, with_rows))?)
         (problems(viewer, has_differences, has_clashes, refused.as_ref(), query))
-        @if with_rows.iter().any(|one| one.tracked_key.is_some()) { (overlaps(viewer, conflicts, query)) (clashes(viewer, conflicts, query)) }
+        @if with_rows.iter().any(|one| one.tracked_key.is_some()) { (overlaps(conflicts, query)) (clashes(viewer, conflicts, query)) }
         @if total > 0 { h2 #tables { "Tables and views" } }
         @if total > ENTRIES_MAX || !part.is_empty() { div.tools { (search("name", "Name", &part)) } }
         (readable(states, |mut all| {
             all.sort_by(|a, b| (a.sharing, natural_order(&a.name)).cmp(&(b.sharing, natural_order(&b.name))));
             let (local, others) = all.iter().filter(|table| is_chosen(&table.name)).partition::<Vec<_>, _>(|table| table.sharing == Sharing::Local);
             let views = with_rows.iter().filter(|one| one.tracked_key.is_none() && is_chosen(&one.name)).map(view_row);
-            let row = |state| table_row(state, with_rows, &viewer.overview().name);
+            let row = |state| table_row(state, with_rows, &options, &viewer.overview().name);
             list(others.into_iter().map(row).chain(views).chain(local.into_iter().map(row)).collect(), query)
         })?)
         @if viewer.is_at_database() && with_rows.iter().any(|one| one.tracked_key.is_some()) {
             p.lead { "The advice in this list comes from the catalog. For evidence from the histories: " code { "gundb table advise SCHEMA" } }
         }
+        (readable(site.scopes(), |all| sharing::scopes(&all, query))?)
+        (readable(site.schema_states(), |all| sharing::steps(&all, query))?)
         @if !with_rows.is_empty() { h2 { "Upkeep" } }
         (readable(site.key_blocks(), |mut all| {
             all.retain(|block| is_chosen(&block.sequence));
@@ -85,7 +90,6 @@ fn sections(
             }))
         }
         @if !with_rows.is_empty() { (self_check(viewer)) }
-        (migrations(viewer))
     })
 }
 
@@ -190,14 +194,19 @@ fn differences(viewer: &Viewer, all: &[Difference], with_rows: &[Table]) -> Mark
     }
 }
 
-fn overlaps(viewer: &Viewer, found: Option<&Found>, query: &str) -> Markup {
+fn overlaps(found: Option<&Found>, query: &str) -> Markup {
     let all: Vec<&Listed> = found.iter().flat_map(|found| found.overlaps()).collect();
     let paging = Paging::named("overlaps", query, all.len(), ENTRIES_MAX);
     let columns = [Column::Text("Table"), Column::Text("Row"), Column::Text("Column"), Column::Buttons];
     let row = |Listed { table, conflict, .. }: &&Listed| {
-        let (key, close) = (&conflict.key, Action::Close { table: table.clone(), key: conflict.key.clone() });
+        let (key, address) = (&conflict.key, row_address(table, &conflict.key));
         let column = conflict.column.as_deref().map_or_else(|| faint("the whole row"), name);
-        vec![name(table), html! { a href=(row_address(table, key)) { (name(key)) } }, column, viewer.button(&close)]
+        vec![
+            name(table),
+            html! { a href=(address) { (name(key)) } },
+            column,
+            link_button("Show transactions", &address),
+        ]
     };
     html! {
         @if !all.is_empty() {
@@ -237,7 +246,12 @@ fn clashes(viewer: &Viewer, found: Option<&Found>, query: &str) -> Markup {
     }
 }
 
-fn table_row(state: &TableState, with_rows: &[Table], own_name: &str) -> Vec<Markup> {
+fn table_row(
+    state: &TableState,
+    with_rows: &[Table],
+    options: &BTreeMap<String, TableOptions>,
+    own_name: &str,
+) -> Vec<Markup> {
     // Being tracked is no evidence that the rows are the same everywhere, so it is not green.
     let pill = match state.sharing {
         Sharing::Refused => pill(Tone::Warning, "Refused"),
@@ -249,6 +263,7 @@ fn table_row(state: &TableState, with_rows: &[Table], own_name: &str) -> Vec<Mar
     let tracked = with_rows.iter().find(|one| one.name == state.name);
     let (why, fix) = reason_and_fix(state);
     let details = html! {
+        @for text in options.get(&state.name).map(sharing::options_in_words).unwrap_or_default() { (sentence(&text)) " " }
         @if let Some(sums) = &state.sums { "Changes are added up in " (sentence(sums)) ". " }
         @if let Some(excluded) = &state.excluded { "Local columns: " (sentence(excluded)) ". " }
         @if let Some(site) = state.begun_at.as_ref().filter(|site| *site != own_name) { span.soft { "Shared first by " (short_name(site)) ". " } }
@@ -256,12 +271,17 @@ fn table_row(state: &TableState, with_rows: &[Table], own_name: &str) -> Vec<Mar
         @else if state.sharing == Sharing::Untracked { (faint("It is not tracked here.")) }
     };
     let details = with_fix(&details, &fix);
-    let stream = tracked.map(|table| stream_link(&table.stream)).unwrap_or_default();
+    let stream = tracked.map(events_link).unwrap_or_default();
     vec![if tracked.is_some() { table_link(&state.name) } else { name(&state.name) }, pill, stream, details]
 }
 
 fn view_row(view: &Table) -> Vec<Markup> {
-    vec![table_link(&view.name), accent_pill("≡", "View"), stream_link(&view.stream), html! {}]
+    vec![
+        table_link(&view.name),
+        accent_pill("≡", if view.is_kept { "Kept view" } else { "View" }),
+        stream_link(&view.stream),
+        html! {},
+    ]
 }
 
 fn list(rows: Vec<Vec<Markup>>, query: &str) -> Markup {
@@ -305,16 +325,6 @@ fn key_blocks(all: &[KeyBlock], query: &str) -> Markup {
                 (table(&columns, paging.entries(all).iter().map(row)))
                 (paging.links())
             }
-        }
-    }
-}
-
-/// Shows which site is at which step, if the schema travels.
-fn migrations(viewer: &Viewer) -> Markup {
-    let finding = viewer.overview().check(Check::Migrations).filter(|_| !viewer.age.is_old());
-    html! {
-        @if let Some((finding, step)) = finding.and_then(|it| Some((it, it.figures.get("step")?))) {
-            div.card.settings { (setting(&format!("Schema: step {step}"), &finding.message, html! {})) }
         }
     }
 }

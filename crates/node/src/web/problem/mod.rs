@@ -9,11 +9,13 @@
 //! | `checks` | problems that health checks have found |
 //! | `hidden` | locks and missing rights, which hide parts of the site |
 //! | `sites` | sites that are cut off, or have problems of their own |
+//! | `repeats` | problems of this site that others report too |
 //! | `pending` | events that wait or were refused |
 
 mod checks;
 mod hidden;
 pub mod pending;
+mod repeats;
 mod sites;
 #[cfg(test)]
 mod tests;
@@ -60,12 +62,14 @@ impl Problem {
 
 /// Returns everything that needs a person, the worst and oldest first.
 pub fn problems(overview: &Overview, sites: &[OtherSite]) -> Vec<Problem> {
-    let (of_sites, of_pending) = (sites::problems(overview, sites), pending::problems(overview));
+    let mut repeats = repeats::Repeats::new();
+    let (of_sites, of_pending) = (sites::problems(overview, sites, &mut repeats), pending::problems(overview));
     let has_site_card = |name: &String| of_sites.iter().any(|card| card.sites.contains(name));
     let is_said_better = |finding: &Finding, problem: &health::Problem| {
         let has_sites = problem.status == Status::Unknown || of_sites.iter().any(|one| one.tone <= Tone::Warning);
         match problem.code {
             Code::Locked => true,
+            Code::SiteCritical if repeats.values().flatten().any(|site| Some(site) == problem.subject.as_ref()) => true,
             Code::RowSecurity | Code::EventsIgnored | Code::CheckFailed => false,
             // If the clocks of all peers differ alike, the card is about this site.
             Code::PeerClockSkewed => problem.subject.iter().chain([&overview.name]).any(has_site_card),
@@ -75,7 +79,7 @@ pub fn problems(overview: &Overview, sites: &[OtherSite]) -> Vec<Problem> {
         }
     };
     let found = overview.found().filter(|(finding, one)| !one.code.awaits_evidence() && !is_said_better(finding, one));
-    let mut problems = checks::problems(found);
+    let mut problems = checks::problems(found, &repeats);
     problems.extend(hidden::problems(overview, sites).into_iter().chain(of_sites).chain(of_pending));
     problems.sort_by_key(|problem| (problem.tone, problem.since_ms.unwrap_or(u64::MAX)));
     problems

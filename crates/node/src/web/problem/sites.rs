@@ -9,6 +9,7 @@ use maud::{Markup, html};
 use crate::web::form::address;
 use crate::web::overview::{Access, Overview};
 use crate::web::parts::Tone;
+use crate::web::problem::repeats::{self, Repeats};
 use crate::web::problem::{MESSAGE_MAX, Problem, SINGLE_MAX, hidden};
 use crate::web::site_state::{OtherSite, State};
 use crate::web::text::{advice, age, ago, count, message, short_list, short_name};
@@ -16,7 +17,7 @@ use crate::web::text::{advice, age, ago, count, message, short_list, short_name}
 /// Maximum names in a problem of several sites.
 const NAMES_MAX: usize = 4;
 
-pub fn problems(overview: &Overview, sites: &[OtherSite]) -> Vec<Problem> {
+pub fn problems(overview: &Overview, sites: &[OtherSite], repeats: &mut Repeats) -> Vec<Problem> {
     let mut by_state: BTreeMap<State, Vec<&OtherSite>> = BTreeMap::new();
     for site in sites {
         // A missing daemon is said once.
@@ -33,7 +34,7 @@ pub fn problems(overview: &Overview, sites: &[OtherSite]) -> Vec<Problem> {
             _ => problems.push(of_links(state, &sites)),
         }
     }
-    let mut by_text: BTreeMap<&str, Vec<&SiteStatus>> = BTreeMap::new();
+    let mut by_text: BTreeMap<String, Vec<&SiteStatus>> = BTreeMap::new();
     // A site that only lacks evidence needs nobody. It is not shown as well either.
     // The checks of this site have cards of their own. Only its row tells of its free space, and of its own clock.
     let is_told_here = |status: &&SiteStatus| {
@@ -42,9 +43,11 @@ pub fn problems(overview: &Overview, sites: &[OtherSite]) -> Vec<Problem> {
             || overview.found().any(|(_, problem)| problem.code == Code::PeerClockSkewed)
     };
     for status in overview.states.iter().filter(|status| status.status >= Status::Warning).filter(is_told_here) {
-        status.problems.iter().for_each(|text| by_text.entry(text).or_default().push(status));
+        repeats::news(overview, status, repeats)
+            .into_iter()
+            .for_each(|text| by_text.entry(text).or_default().push(status));
     }
-    let own = |(text, alike): (&str, Vec<&SiteStatus>)| reported(text, &alike, sites, overview.now_ms);
+    let own = |(text, alike): (String, Vec<&SiteStatus>)| reported(&text, &alike, sites, overview.now_ms);
     problems.into_iter().chain(by_text.into_iter().map(own)).collect()
 }
 
