@@ -6,7 +6,7 @@ from datetime import timedelta
 
 import pytest
 from sqlalchemy import Engine, text
-from sqlalchemy.orm import Session
+from sqlalchemy.orm import Mapped, Session
 
 import gundb
 from conftest import Declared
@@ -28,3 +28,22 @@ def test_retention_is_set_and_ended(paris: Engine, session: Session, declared: D
     session.rollback()
     with pytest.raises(Exception, match="no peer has reported dropped events"):
         gundb.accept_gap(session, Readings)
+
+
+def test_kept_view_allows_a_retention(paris: Engine, session: Session, declared: Declared) -> None:
+    class Readings(declared.Streams):  # type: ignore[name-defined,misc]
+        __streamname__ = declared.name("readings")
+
+    class Counts(declared.Views):  # type: ignore[name-defined,misc]
+        __viewname__ = declared.name("counts")
+        __stream__ = Readings
+
+        meter: Mapped[str] = gundb.key_column()
+        readings: Mapped[int] = gundb.fold.count()
+
+    gundb.create_all(paris, declared.metadata)
+    with pytest.raises(Exception, match="keep_view"):
+        gundb.set_retention(session, Readings, timedelta(days=7))
+    session.rollback()
+    gundb.keep_view(session, Counts)
+    gundb.set_retention(session, Readings, timedelta(days=7))

@@ -45,3 +45,15 @@ def test_wait_for_missing_events_times_out(sites: Sites, declared: Declared) -> 
             gundb.create_all(session, Shop(declared.again()).metadata)
             with pytest.raises(gundb.NotHeldError):
                 shop.Moves.append(session, shop.Sold(sku="A-1", qty=1), depends_on=clock)
+
+
+def test_sync_now_and_health_tell_of_a_paused_peer(sites: Sites) -> None:
+    def peers() -> str:
+        with Session(sites.here) as session:
+            return str(next(row.message for row in gundb.health(session) if row.check == "peers"))
+
+    with sites.apart():
+        assert "oslo: paused" in peers()
+    with Session(sites.here) as session:
+        assert gundb.sync_now(session, "oslo", timeout=60) is True
+    assert "paused" not in peers()

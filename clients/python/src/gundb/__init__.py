@@ -39,9 +39,19 @@ from gundb.errors import (
 )
 from gundb.event import Appended, Event, Forgotten, New, Ordered, Page, Reverted, Shortened, Stored, derived_id
 from gundb.personal import Personal
-from gundb.retention import accept_gap, approve_deletion, close_history, set_retention
+from gundb.retention import accept_gap, approve_deletion, close_history, keep_view, set_retention
 from gundb.schema import Schema
-from gundb.site import drop_stream, drop_view, site_clock, view_at, view_history, wait_for, wait_for_flush
+from gundb.site import (
+    drop_stream,
+    drop_view,
+    health,
+    site_clock,
+    sync_now,
+    view_at,
+    view_history,
+    wait_for,
+    wait_for_flush,
+)
 from gundb.stream import EventStream
 from gundb.tracked import Tracked
 from gundb.tracking import set_context, track
@@ -108,12 +118,15 @@ __all__ = [
     "drop_stream",
     "drop_view",
     "fold",
+    "health",
+    "keep_view",
     "key_column",
     "metadata",
     "set_context",
     "set_retention",
     "settle",
     "site_clock",
+    "sync_now",
     "track",
     "view_at",
     "view_history",

@@ -10,11 +10,13 @@ from sqlalchemy import text
 
 from gundb.base import qualified, run
 from gundb.stream import EventStream
+from gundb.view import View
 
 if TYPE_CHECKING:
     from gundb.base import AnyAsyncSession, SyncSession
 
 SET_RETENTION = text("SELECT gundb.set_retention(:name, CAST(:keep AS interval), CAST(:kept_by AS text), :shrink)")
+KEEP_VIEW = text("SELECT gundb.keep_view(CAST(:view AS regclass))")
 ACCEPT_GAP = text("SELECT gundb.accept_gap(:name)")
 APPROVE_DELETION = text("SELECT gundb.approve_deletion(:name)")
 CLOSE_HISTORY = text("SELECT gundb.close_history(CAST(:table AS regclass), CAST(:after AS interval))")
@@ -59,12 +61,26 @@ def set_retention(
     """Lets this site drop the events that are older than ``keep``, once the peer ``kept_by`` has them. None ends that.
 
     Without ``kept_by``, all sites that hold the stream must have acknowledged the events, which may then be gone for
-    good. Views show only the events that are kept, so a stream with views needs ``shrink_views``.
+    good. Views show only the events that are kept, so each view needs ``keep_view``, or the call
+    ``shrink_views``.
     """
     parameters = {"keep": keep, "kept_by": kept_by, "shrink": shrink_views}
 
     def work(session: Any) -> None:
         session.execute(SET_RETENTION, {"name": _name(session, stream), **parameters})
+
+    return run(session, work)
+
+
+@overload
+def keep_view(session: SyncSession, view: type[View]) -> None: ...
+@overload
+def keep_view(session: AnyAsyncSession, view: type[View]) -> Awaitable[None]: ...
+def keep_view(session: Any, view: type[View]) -> Any:
+    """Lets a view keep what its events gave when a retention drops them. It can then not get another definition."""
+
+    def work(session: Any) -> None:
+        session.execute(KEEP_VIEW, {"view": qualified(view)})
 
     return run(session, work)
 

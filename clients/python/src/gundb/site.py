@@ -1,4 +1,4 @@
-"""Site functions: read the clock, wait for a clock, and query past states of views."""
+"""Site functions: read the clock and health, wait for a clock or a peer, and query past states of views."""
 
 from __future__ import annotations
 
@@ -21,6 +21,8 @@ WAIT_FOR = text("SELECT gundb.wait_for(CAST(:clock AS gundb.clock), CAST(:peer A
 WAIT_FOR_FLUSH = text(
     "SELECT gundb.wait_for_flush(CAST(:clock AS gundb.clock), CAST(:peer AS text), CAST(:timeout AS interval))"
 )
+SYNC_NOW = text("SELECT gundb.sync_now(:peer, CAST(:timeout AS interval))")
+HEALTH = text('SELECT "check", status, message, what_to_do FROM gundb.health')
 HISTORY = text('SELECT dot::text AS dot, hlc::timestamptz AS time, type, id, "row"::text AS "row" '
                "FROM gundb.view_history(to_regclass(:view), :key)").columns(row=ExactJSON)  # fmt: skip
 
@@ -64,6 +66,29 @@ def wait_for_flush(session: Any, clock: Clock, *, peer: str | None = None, timeo
     """Like ``wait_for``, but the events are also on the disk of this site, or of a peer that this site dials."""
     parameters = {"clock": clock, "peer": peer, "timeout": seconds(timeout)}
     return run(session, lambda session: session.execute(WAIT_FOR_FLUSH, parameters).scalar_one())
+
+
+@overload
+def sync_now(session: SyncSession, peer: str, *, timeout: timedelta | float = 10) -> bool: ...
+@overload
+def sync_now(session: AnyAsyncSession, peer: str, *, timeout: timedelta | float = 10) -> Awaitable[bool]: ...
+def sync_now(session: Any, peer: str, *, timeout: timedelta | float = 10) -> Any:
+    """Connects to a peer that this site dials, and waits until nothing is left to send or receive.
+
+    Returns False after ``timeout`` seconds, or at once if retrying cannot help. Commit first, since it cannot be called
+    in a transaction that has appended. Needs a superuser, or a GRANT of ``gundb.sync_now``.
+    """
+    parameters = {"peer": peer, "timeout": seconds(timeout)}
+    return run(session, lambda session: session.execute(SYNC_NOW, parameters).scalar_one())
+
+
+@overload
+def health(session: SyncSession) -> Sequence[Row[Any]]: ...
+@overload
+def health(session: AnyAsyncSession) -> Awaitable[Sequence[Row[Any]]]: ...
+def health(session: Any) -> Any:
+    """Returns the checks of this site: check, status, message, what_to_do. Needs the role ``pg_monitor``."""
+    return run(session, lambda session: session.execute(HEALTH).all())
 
 
 @overload
