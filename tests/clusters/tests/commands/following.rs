@@ -134,7 +134,10 @@ async fn follower_that_was_cut_off_runs_each_step_among_its_events() {
     has(pair.at(0).says(&["schema", "status"]), "contains null values");
     let (web, browser, cookie) = super::console::log_in_at(&pair.at(0));
     let page = browser.page("/tables", &cookie);
-    assert!(page.contains("Schema: step 6") && page.contains("north cannot follow the schema: step 5"), "{page}");
+    assert!(
+        page.contains("Step 5 fails at north") && page.contains("north cannot follow the schema: step 5"),
+        "{page}"
+    );
     drop(web);
     pair.assert_data_flows().await;
 
