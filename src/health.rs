@@ -100,7 +100,7 @@ fn run_check(check: Check) -> Result<Finding> {
         Check::Reports => replication::reports::check_reports(),
         Check::Transfers => replication::reports::check_transfers(),
         Check::Tables => tracking::health::check(),
-        Check::Conflicts => tracking::conflict_health::check(),
+        Check::Conflicts => tracking::conflicts::health::check(),
         Check::Migrations => migration::health::check(),
         Check::SelfCheck => self_check::results::check(),
         Check::Forgotten => forget::members::check_forgotten(),

@@ -4,18 +4,17 @@
 //! Must hold: once the search of a relation is done, each of its contested keys has a note. A review may take any
 //! number of transactions, since merging goes on noting meanwhile.
 
-use crate::catalog::KeyNote;
-use crate::catalog::PartId;
+use crate::catalog::{KeyNote, PartId};
 use crate::error::Result;
 use crate::pg::call::ret;
 use crate::pg::scan::Visibility;
 use crate::pg::{advisory, spi};
 use crate::state::stream::Stream;
-use crate::tracking::closed::HeldHistory;
-use crate::tracking::histories::contested_parts;
-use crate::tracking::histories::with_histories;
-use crate::tracking::part;
-use crate::tracking::{conflict_health, conflicts, orphans, table};
+use crate::tracking::conflicts::closed_history::HeldHistory;
+use crate::tracking::conflicts::{health, list, orphans};
+use crate::tracking::past::histories::{contested_parts, with_histories};
+use crate::tracking::table;
+use crate::tracking::table::part;
 use crate::view::conflict::judge;
 use crate::view::fold::is_noted;
 use crate::view::online_build::with_stream;
@@ -73,7 +72,7 @@ impl Review {
 
     /// Returns true if a shared table has not been searched.
     pub fn is_overdue() -> Result<bool> {
-        Ok(catalog::find_extension()?.is_some() && !conflict_health::unsearched()?.is_empty())
+        Ok(catalog::find_extension()?.is_some() && !health::unsearched()?.is_empty())
     }
 
     pub fn is_done(&self) -> bool {
@@ -129,7 +128,7 @@ impl Review {
         };
         let has_more = with_histories(&part, Visibility::Snapshot, |histories| {
             let held = HeldHistory::of(histories)?;
-            let note = |key: &str| conflicts::review(histories, &held, key);
+            let note = |key: &str| list::review(histories, &held, key);
             let keys_after = |after: Option<&str>| histories.keys_after(after, KEYS_AT_ONCE as usize);
             unchanged(histories.stream, || self.next(part.id(), 0, histories.stream, keys_after, note))
         })?;

@@ -4,7 +4,8 @@ use crate::catalog::{self, may_read};
 use crate::error::{Error, Result, state};
 use crate::log::clock_at;
 use crate::pg::call::{Call, ret};
-use crate::tracking::{self, past};
+use crate::tracking;
+use crate::tracking::past::earlier_states;
 use crate::view::table::ViewTable;
 use crate::view::{as_of, declare, history};
 use crate::{apply, sql_function};
@@ -24,8 +25,8 @@ sql_function! {
             (Some(at), None) => Some(clock_at::clock_at(at)?),
             (None, clock) => clock,
         };
-        if let Some(tracked) = past::tracked_or_view(relation)? {
-            return past::rows_at(call, &tracked, clock, call.text(3));
+        if let Some(tracked) = earlier_states::tracked_or_view(relation)? {
+            return earlier_states::rows_at(call, &tracked, clock, call.text(3));
         }
         as_of::rows_at(call, relation, clock, call.text(3))
     }
@@ -55,8 +56,8 @@ sql_function! {
     fn gundb_view_history(call) {
         let relation = Oid::from(call.required(call.arg(0), "view")?.value() as u32);
         let key = call.required(call.text(1), "key")?;
-        if let Some(tracked) = past::tracked_or_view(relation)? {
-            return past::history(call, &tracked, key);
+        if let Some(tracked) = earlier_states::tracked_or_view(relation)? {
+            return earlier_states::history(call, &tracked, key);
         }
         history::of_key(call, relation, key)
     }
@@ -68,7 +69,7 @@ sql_function! {
         let relation = Oid::from(call.required(call.arg(0), "view")?.value() as u32);
         if let Some(tracked) = tracking::table::find(relation)? {
             may_read(relation)?;
-            return Ok(ret::uuid(&tracking::inspect::digest(&tracked)?));
+            return Ok(ret::uuid(&tracking::past::inspect::digest(&tracked)?));
         }
         let view = ViewTable::of_table(relation)?;
         may_read(view.relation)?;
@@ -82,8 +83,8 @@ sql_function! {
     /// `check_view(view)`
     fn gundb_check_view(call) {
         if let Some(tracked) = own_tracked_table(call)? {
-            tracking::capture::write_all()?;
-            return tracking::inspect::check(call, &tracked);
+            tracking::capture::trigger::write_all()?;
+            return tracking::past::inspect::check(call, &tracked);
         }
         declare::check(call)
     }
@@ -109,13 +110,15 @@ sql_function! {
 }
 
 fn retry_rows(table: Oid) -> Result<i64> {
-    tracking::capture::write_all()?;
-    tracking::upkeep::finish(table)?;
+    tracking::capture::trigger::write_all()?;
+    tracking::declare::upkeep::finish(table)?;
     Ok(tracking::merge::retry(table)? as i64)
 }
 
 /// Returns the tracked table that a call names in place of a view. The caller must own it.
 fn own_tracked_table(call: Call) -> Result<Option<std::rc::Rc<tracking::table::Tracked>>> {
     let Some(table) = call.arg(0).map(|table| Oid::from(table.value() as u32)) else { return Ok(None) };
-    tracking::table::find(table)?.map(|tracked| tracking::refusal::refuse_stranger(table).map(|()| tracked)).transpose()
+    tracking::table::find(table)?
+        .map(|tracked| tracking::declare::refusal::refuse_stranger(table).map(|()| tracked))
+        .transpose()
 }

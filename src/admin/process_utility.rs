@@ -35,7 +35,7 @@ use crate::pg::parser::{self, Statement};
 use crate::replication::session;
 use crate::state::deferred::DeferredWork;
 use crate::state::{shared, stream, transaction};
-use crate::tracking::ddl;
+use crate::tracking::migrations::ddl;
 use pgrx::pg_sys::{self, Oid};
 use std::ffi::CStr;
 

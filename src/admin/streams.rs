@@ -15,8 +15,9 @@ use crate::pg::yielding::again_after_deadlock;
 use crate::site::Site;
 use crate::state::deferred::DeferredWork;
 use crate::state::{drop_permission, preload, shared, stream, transaction};
-use crate::tracking::refusal::refuse_stranger;
-use crate::tracking::{part, scopes};
+use crate::tracking::declare::refusal::refuse_stranger;
+use crate::tracking::scopes;
+use crate::tracking::table::part;
 use crate::types::stream_name;
 use crate::view::left_out::warn_of_unlisted;
 use crate::view::table::ViewTable;
@@ -374,7 +375,7 @@ sql_function! {
                 catalog::delete_view(&view)?;
             }
             for (table, stream) in catalog::tracked_tables()? {
-                crate::tracking::table::find(table)?.map_or(Ok(()), |tracked| crate::tracking::keys::release(&tracked))?;
+                crate::tracking::table::find(table)?.map_or(Ok(()), |tracked| crate::tracking::keys::own_keys::release(&tracked))?;
                 let stream_table = stream::table_by_name(&stream)?;
                 as_table_owner(table, || {
                     drop_permission::allowed(|| catalog::drop_track_triggers(table, stream_table))

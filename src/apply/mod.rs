@@ -125,7 +125,7 @@ fn apply_until(delivery: Delivery, waiting_of: &BTreeSet<SiteId>, until: Option<
     sites.extend(delivery.transactions.iter().map(|incoming| incoming.transaction.id.site));
     sites.extend(delivery.chunked.iter().map(|chunked| chunked.id.site));
     let (database, running) = run::open()?;
-    crate::tracking::capture::write_all()?;
+    crate::tracking::capture::trigger::write_all()?;
     if database.deferred(DeferredWork::StagedTransactions).may_exist() {
         wait_for_refusing_tables(&sites)?;
     }

@@ -12,7 +12,7 @@ use crate::state::change_log::{self, Change};
 use crate::state::deferred::DeferredWork;
 use crate::state::shared::Database;
 use crate::state::{last_writers, transaction};
-use crate::tracking::concerned::Concerned;
+use crate::tracking::declare::concerned_tables::Concerned;
 use crate::{catalog, tracking, view};
 use gundb_core::apply::Receiver;
 use gundb_core::sync::filter::system_stream;
@@ -140,7 +140,7 @@ impl StoredLanes {
         }
         let begin = |open: &OpenStream, clock: &Clock| {
             // Changes of tracked tables must be events before rows are compared with their events.
-            tracking::capture::write_all().map(|()| transaction::with(|t| t.apply(open.stream.table, clock)))
+            tracking::capture::trigger::write_all().map(|()| transaction::with(|t| t.apply(open.stream.table, clock)))
         };
         let update_views = |open: &OpenStream, lanes: &[(SiteId, Lane, u64)]| {
             // SAFETY: the table is open.

@@ -47,7 +47,7 @@ sql_function! {
     /// `forget_all(key, streams, keep)`
     fn gundb_forget_all(call) {
         let keep = keep(call.text(2).unwrap_or("{}"))?;
-        tracking::capture::write_all()?;
+        tracking::capture::trigger::write_all()?;
         let Reach { mut items, references, unrelated, is_limited, .. } = reach(call)?;
         if !unrelated.is_empty() {
             return Err(ForgetError::Ambiguous(unrelated).into());
@@ -79,7 +79,7 @@ sql_function! {
                 Entry::Occupied(entry) => entry.into_mut(),
                 Entry::Vacant(entry) => entry.insert(Giver::open(stream.clone(), first)?),
             };
-            let own = tracking::part::own_stream(&stream.name, key)?;
+            let own = tracking::table::part::own_stream(&stream.name, key)?;
             let (id, paths) = (if number == 0 { first } else { new_id()? }, keep.get(own));
             let forgotten = giver.give(target, paths.map_or(&[], Vec::as_slice), id)?;
             events += forgotten.events;
@@ -98,8 +98,8 @@ sql_function! {
         givers.values().try_for_each(Giver::warn_of_refusal)?;
         givers.values().try_for_each(Giver::warn_of_added_columns)?;
         references.iter().rev().try_for_each(|(foreign_key, parents)| {
-            let _settings = tracking::pinned::Settings::pin();
-            let _away = tracking::options::home::away();
+            let _settings = tracking::table::text_settings::Settings::pin();
+            let _away = tracking::capture::home::away();
             foreign_key.clear(parents)
         })?;
         let rows = items.iter().filter(|item| item.stream.is_none()).count();

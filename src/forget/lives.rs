@@ -4,7 +4,7 @@
 
 use crate::error::Result;
 use crate::forget::log::Database;
-use crate::tracking::forget::{first_text, texts_of};
+use crate::tracking::past::forget::{first_text, texts_of};
 use crate::tracking::table::Tracked;
 use gundb_core::fold::{REVERTED, is_reverted, revert_id};
 use gundb_core::forget::{Log, is_order};

@@ -256,7 +256,7 @@ impl RetainedLog for Database {
             Some(known) => known,
             None => {
                 crate::monitoring::ensure_readable(catalog::PEERS.tables)?;
-                let read = (tracking::links::all()?, spi::as_owner(catalog::held_by_peers)?);
+                let read = (tracking::table::linked_streams::all()?, spi::as_owner(catalog::held_by_peers)?);
                 self.links.get_or_init(|| read)
             }
         };
@@ -329,13 +329,13 @@ impl LogMut for Database {
             }
         }
         let keys = changes.iter().flat_map(|(before, after)| [&before.key, &after.key]).flatten().cloned();
-        for (own, keys) in tracking::part::by_own_stream(name, keys)? {
+        for (own, keys) in tracking::table::part::by_own_stream(name, keys)? {
             let Some(tracked) = tracking::table::of_stream(&own)? else { continue };
             let is_own = |event: &Event| event.key.as_ref().is_some_and(|key| keys.contains(key));
             let whole = Vec::from_iter(
                 changes.iter().filter(|(it, after)| is_own(it) && after.key.is_none()).map(|(it, _)| it),
             );
-            tracking::forget::note_references(tracked, &own, &whole)?;
+            tracking::past::forget::note_references(tracked, &own, &whole)?;
             if own != *name {
                 catalog::delete_differing_keys(
                     StreamId::of_name(&own),

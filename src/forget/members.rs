@@ -186,7 +186,7 @@ sql_function! {
         }
         if !sees_all()? {
             let mut tables = requests.iter().filter_map(|request| log.table(request.first.dot.stream));
-            tables.try_for_each(|stream| tracking::refusal::refuse_stranger(stream.table))?;
+            tables.try_for_each(|stream| tracking::declare::refusal::refuse_stranger(stream.table))?;
         }
         let _limited = short_lock_timeout();
         let (rows, restored_ms) = (call.rows(), restored_ms(&log, &requests)?);

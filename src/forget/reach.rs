@@ -3,17 +3,16 @@
 //! Must hold: nothing is changed or locked here, and tables are read as the caller.
 
 use crate::catalog::{self, ForeignKey, StreamTable, Values};
-use crate::error::Failure;
-use crate::error::{Error, Result, state};
+use crate::error::{Error, Failure, Result, state};
 use crate::forget::claims::{Claims, FormerChild, Parent, Referrers};
 use crate::forget::lives::{Lives, events_of_key};
 use crate::forget::log::Database;
 use crate::forget::moved::{are_of_one_scope, former_places, is_past};
 use crate::tracking;
-use crate::tracking::forget::{key_of, property_at, tracked_by, values_of_key};
-use crate::tracking::pinned::Settings;
+use crate::tracking::past::forget::{key_of, property_at, tracked_by, values_of_key};
+use crate::tracking::past::untracked_tables;
 use crate::tracking::table::Tracked;
-use crate::tracking::untracked;
+use crate::tracking::table::text_settings::Settings;
 use crate::view::table::ViewTable;
 use gundb_core::forget::{self, EVENTS_MAX, ForgetError, Log, Record, Target};
 use gundb_core::sync::filter::is_permanent;
@@ -98,7 +97,7 @@ impl Reach {
         let is_chosen = names.is_some();
         let (streams, scoped) = (streams(names)?, catalog::defined_keys(catalog::TABLE_SCOPED)?);
         for stream in &streams {
-            tracking::refusal::refuse_stranger(stream.table)?;
+            tracking::declare::refusal::refuse_stranger(stream.table)?;
             let divided = if scoped.contains(&stream.name) { table_of_stream(&stream.name)? } else { None };
             if let Some(tracked) = divided.filter(|it| it.is_divided()) {
                 let places = places_of(&log, &tracked, &tracked.with_prefix(key.to_owned()))?;
@@ -177,11 +176,13 @@ impl Reach {
         let mut queue = VecDeque::from([(root.table, Vec::from_iter(row))]);
         while let Some((table, parents)) = queue.pop_front() {
             for foreign_key in if parents.is_empty() { Vec::new() } else { references_to(table)? } {
-                let claims = Claims::read(log, &foreign_key, untracked::with_history(table)?.as_deref(), &parents)?;
+                let claims =
+                    Claims::read(log, &foreign_key, untracked_tables::with_history(table)?.as_deref(), &parents)?;
                 queue.push_back((foreign_key.child, self.add_children(log, &foreign_key, &claims)?));
             }
             for reference in if parents.is_empty() { Vec::new() } else { declared_references_to(table)? } {
-                let claims = Claims::read(log, &reference, untracked::with_history(table)?.as_deref(), &parents)?;
+                let claims =
+                    Claims::read(log, &reference, untracked_tables::with_history(table)?.as_deref(), &parents)?;
                 self.add_kept(&reference, &claims)?;
             }
         }
@@ -191,7 +192,7 @@ impl Reach {
     /// Adds the rows that refer to some parents by a foreign key. Returns those that are new, and that go.
     fn add_children(&mut self, log: &Database, foreign_key: &ForeignKey, claims: &Claims) -> Result<Vec<Parent>> {
         let (table, name, (parents, _)) = (foreign_key.child, Some(foreign_key.name.as_str()), claims.present());
-        let Some(child) = untracked::with_history(table)?.filter(|_| !foreign_key.unlinks()) else {
+        let Some(child) = untracked_tables::with_history(table)?.filter(|_| !foreign_key.unlinks()) else {
             return self.add_untracked(foreign_key, &parents, name);
         };
         let mut added = Vec::new();
@@ -218,7 +219,7 @@ impl Reach {
 
     /// Lists the rows that refer to some parents by a declared reference.
     fn add_kept(&mut self, reference: &ForeignKey, claims: &Claims) -> Result<()> {
-        let Some(child) = untracked::with_history(reference.child)? else { return Ok(()) };
+        let Some(child) = untracked_tables::with_history(reference.child)? else { return Ok(()) };
         for FormerChild { part, lives, .. } in claims.referrers(&child)?.children {
             let Some(key) = lives.first().map(|(life, _)| life.key.clone()) else { continue };
             let events = lives.iter().flat_map(|(life, _)| life.events()).count() as u64;
@@ -312,7 +313,7 @@ impl Reach {
         foreign_key: Option<&str>,
     ) -> Result<Vec<Parent>> {
         let (stream, table, mut added) = (stream_table(part.stream_name())?, tracked.table, Vec::new());
-        tracking::refusal::refuse_stranger(stream.table)?;
+        tracking::declare::refusal::refuse_stranger(stream.table)?;
         let mut reader = Lives::new(log, stream.stream);
         for (life, _) in lives {
             let key = life.key.clone();
@@ -352,7 +353,7 @@ impl Reach {
         key: &str,
         foreign_key: Option<&str>,
     ) -> Result<()> {
-        tracking::refusal::refuse_stranger(stream.table)?;
+        tracking::declare::refusal::refuse_stranger(stream.table)?;
         if let Some(later) = forget::later_key(log, stream.stream, key)? {
             return Err(ForgetError::KeyChanged(later).into());
         }
@@ -388,7 +389,7 @@ fn dropped_with(value: &str, parents: &[&Tracked]) -> Result<Vec<String>> {
         if tracked.iter().all(|(_, stream)| *stream != history.stream)
             && let Some(stream) = streams.iter().find(|stream| stream.name == history.stream)
             && catalog::may_own(stream.table)?
-            && untracked::table_of_stream(&stream.name)?.is_none()
+            && untracked_tables::table_of_stream(&stream.name)?.is_none()
             && catalog::properties_with(stream.table, value)?.iter().any(may_refer)
         {
             found.push(history.stream);
@@ -403,7 +404,7 @@ pub fn stream_table(name: &str) -> Result<StreamTable> {
 
 /// Returns the table that a stream tracks here, or has tracked.
 pub fn table_of_stream(stream: &str) -> Result<Option<Rc<Tracked>>> {
-    untracked::table_of_stream(stream)?.map_or_else(|| tracked_by(stream), untracked::describe)
+    untracked_tables::table_of_stream(stream)?.map_or_else(|| tracked_by(stream), untracked_tables::describe)
 }
 
 /// Returns the foreign keys to a table, and the references of children that only declare it as their `parent`.

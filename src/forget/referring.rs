@@ -11,13 +11,11 @@ use crate::forget::moved::{self, are_of_one_scope};
 use crate::forget::reach::{Reparented, declared_references_to, references_to};
 use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::spi;
-use crate::tracking::declarations::own_sites;
-use crate::tracking::forget::{property_at, readable_key, tracked_by};
-use crate::tracking::part;
-use crate::tracking::pinned::Settings;
-use crate::tracking::table::Part;
-use crate::tracking::table::Tracked;
-use crate::tracking::untracked;
+use crate::tracking::past::forget::{property_at, readable_key, tracked_by};
+use crate::tracking::past::untracked_tables;
+use crate::tracking::table::declarations::own_sites;
+use crate::tracking::table::text_settings::Settings;
+use crate::tracking::table::{Part, Tracked, part};
 use gundb_core::StreamId;
 use gundb_core::forget::{Decision, Log, Obstacle, Progress, Record, Request};
 use gundb_core::members::DECLARED;
@@ -119,10 +117,10 @@ fn search_table(
         add_children(log, &part, &(keys - &spared), None, &mut tables, &mut reparented)?;
         add_children(log, &part, &spared, Some(ordered), &mut tables, &mut Reparented::new())?;
         add_declared(log, &part, &(keys - &spared), &mut tables)?;
-    } else if let Some(table) = spi::as_owner(|| untracked::table_of_stream(stream))? {
+    } else if let Some(table) = spi::as_owner(|| untracked_tables::table_of_stream(stream))? {
         let mut of_children = Tables::new();
         add(table, " (no longer tracked)", own_keys, &mut tables, || {
-            let Some(described) = spi::as_owner(|| untracked::describe(table))? else { return Ok(Vec::new()) };
+            let Some(described) = spi::as_owner(|| untracked_tables::describe(table))? else { return Ok(Vec::new()) };
             add_children(log, &described, keys, None, &mut of_children, &mut reparented)?;
             let parents = parents(&described, own_keys)?;
             let values: Vec<_> = parents.iter().map(|parent| parent.values.clone()).collect();
@@ -226,7 +224,7 @@ fn referred(
     reparented: &mut Reparented,
 ) -> Result<Vec<usize>> {
     let claims = spi::as_table_owner(table.table, || Claims::read(log, foreign_key, Some(table), parents))?;
-    let child = spi::as_owner(|| untracked::with_history(foreign_key.child))?.filter(|_| !foreign_key.unlinks());
+    let child = spi::as_owner(|| untracked_tables::with_history(foreign_key.child))?.filter(|_| !foreign_key.unlinks());
     // Events have no values of generated and excluded columns.
     let (values, indexes) = match foreign_key.pairs.iter().all(|pair| property_at(table, pair.parent_place).is_some()) {
         true => claims.present(),

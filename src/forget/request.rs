@@ -5,8 +5,9 @@ use crate::error::{Error, Result, state};
 use crate::forget::lives::Lives;
 use crate::forget::log::Database;
 use crate::forget::moved::{self, former_places};
-use crate::forget::reach::{Reparented, stream_table};
-use crate::forget::reach::{in_no_scope, places_of, table_of_stream, warn_of_dropped_past, warn_of_namesakes};
+use crate::forget::reach::{
+    Reparented, in_no_scope, places_of, stream_table, table_of_stream, warn_of_dropped_past, warn_of_namesakes,
+};
 use crate::forget::referring;
 use crate::log::run;
 use crate::monitoring::reads_all_of;
@@ -45,13 +46,13 @@ impl Giver {
     /// whole rows.
     pub fn give(&mut self, target: &Target, paths: &[String], id: Uuid) -> Result<Forgotten> {
         let StreamTable { name, stream, .. } = &self.table;
-        let own = if let Target::Key(key) = target { tracking::part::own_stream(name, key)? } else { name };
-        let keep = match tracking::forget::keep_columns(own, paths)? {
+        let own = if let Target::Key(key) = target { tracking::table::part::own_stream(name, key)? } else { name };
+        let keep = match tracking::past::forget::keep_columns(own, paths)? {
             Some(keep) => keep,
             None => Keep::parse(paths)?.with_old_forms(&catalog::upcasts(name)?)?,
         };
         if let Target::Key(key) = target {
-            tracking::forget::lock_row(name, key, !self.log.events_of_key(*stream, key, 1)?.is_empty())?;
+            tracking::past::forget::lock_row(name, key, !self.log.events_of_key(*stream, key, 1)?.is_empty())?;
         }
         if let Target::Ids(ids) = target {
             self.warn_of_deletes(ids, &keep)?;
@@ -149,15 +150,15 @@ sql_function! {
         let table = stream_table(call.required(call.text(0), "stream")?)?;
         let (target, paths) = (Target::of(call.text(1), ids(call)?)?, call.text_array(2)?.unwrap_or_default());
         if matches!(target, Target::Ids(_)) && is_history(&table.name)? {
-            tracking::refusal::refuse_stranger(table.table)?;
+            tracking::declare::refusal::refuse_stranger(table.table)?;
             return Err(ForgetError::WholeRows.into());
         }
         let (first, mut events, mut givers) = (new_id()?, 0, Vec::new());
         if let Target::Key(key) = &target
             && !catalog::scoped_in(&table.name)?.is_empty()
         {
-            tracking::refusal::refuse_stranger(table.table)?;
-            tracking::capture::write_all()?;
+            tracking::declare::refusal::refuse_stranger(table.table)?;
+            tracking::capture::trigger::write_all()?;
             if spi::with_latest_snapshot(|| moved::is_past(&Database::for_reading()?, &table.name, key))? {
                 moved::limit(first)?;
             }
@@ -227,8 +228,8 @@ fn in_scopes(table: StreamTable, target: Target) -> Result<Vec<(StreamTable, Tar
     let (Target::Key(key), Some(tracked)) = (&target, tracked) else {
         return Ok(vec![(table, target)]);
     };
-    tracking::refusal::refuse_stranger(table.table)?;
-    tracking::capture::write_all()?;
+    tracking::declare::refusal::refuse_stranger(table.table)?;
+    tracking::capture::trigger::write_all()?;
     let places = spi::with_latest_snapshot(|| {
         places_of(&Database::for_reading()?, &tracked, &tracked.with_prefix(key.clone()))
     })?;
@@ -290,14 +291,14 @@ fn each_request(call: Call, mut act: impl FnMut(&mut Database, &StreamTable, &Re
 }
 
 fn open(stream: &StreamTable) -> Result<Database> {
-    tracking::refusal::refuse_stranger(stream.table)?;
+    tracking::declare::refusal::refuse_stranger(stream.table)?;
     if view::is_behind(stream.table)? {
         let message = format!("cannot change stream \"{}\" while a statement is appending to it", stream.name);
         return Err(Error::new(state::OBJECT_IN_USE, message)
             .hint("Call this function by a SELECT of its own.")
             .into());
     }
-    tracking::capture::write_all()?;
+    tracking::capture::trigger::write_all()?;
     let log = Database::for_changing(stream.clone(), LockTimeout::Session)?;
     catalog::lock(stream.table, pg_sys::RowExclusiveLock).map(|()| log)
 }

@@ -13,7 +13,7 @@ use crate::pg::spi::{self, Mode, arg};
 use crate::pg::{boundary, datum};
 use crate::state::stream::{self, Stream};
 use crate::state::transaction;
-use crate::tracking::undo;
+use crate::tracking::past::revert;
 use crate::view::reverts::Reverts;
 use crate::{catalog, sql_function};
 use gundb_core::fold::REVERTED;
@@ -105,7 +105,7 @@ fn revert(name: &str, table: Oid, mut ids: Vec<Uuid>) -> Result<Vec<Appended>> {
     let Some(stream) = stream::of_table(table)? else { return Err(catalog::undefined_stream(name)?) };
     let own = planned(&stream, ids.clone())?;
     let halves =
-        undo::other_halves(name, own.iter().filter_map(|new| Some((new.reverts, new.key.clone()?))).collect())?;
+        revert::other_halves(name, own.iter().filter_map(|new| Some((new.reverts, new.key.clone()?))).collect())?;
     let (mut all, own_ids) = (Vec::new(), HashSet::<Uuid>::from_iter(own.iter().map(|new| new.id)));
     for (other, mut more) in halves.ids {
         if other == name {
@@ -117,7 +117,7 @@ fn revert(name: &str, table: Oid, mut ids: Vec<Uuid>) -> Result<Vec<Appended>> {
     all.insert(0, (if ids.len() > own.len() { planned(&stream, ids)? } else { own }, stream));
     let mut appended = Vec::new();
     for (new, stream) in &all {
-        let mut some = undo::reverting(stream, || insert(stream, new))?;
+        let mut some = revert::reverting(stream, || insert(stream, new))?;
         if some.len() < new.len() {
             return Err(Error::new(b"40001", "a concurrent transaction has reverted some of the events")
                 .hint("Run the transaction again.")
@@ -127,7 +127,7 @@ fn revert(name: &str, table: Oid, mut ids: Vec<Uuid>) -> Result<Vec<Appended>> {
     }
     appended.sort_by_key(|one| !own_ids.contains(&one.id));
     let keys = all.iter().map(|(new, stream)| (&**stream, new.iter().filter_map(|new| new.key.clone()).collect()));
-    undo::apply(keys.collect(), &halves.leaving)?;
+    revert::apply(keys.collect(), &halves.leaving)?;
     all.iter().try_for_each(|(new, stream)| warn_of_consumers(stream, new)).map(|()| appended)
 }
 
@@ -177,7 +177,7 @@ fn planned(stream: &Stream, mut ids: Vec<Uuid>) -> Result<Vec<New>> {
         Ok(Some(Target { reverts, ..target.clone() }))
     };
     let new = plan(&stream.name, &ids, find, |why| refusal(&stream.name, why))?;
-    undo::refuse_final(&stream.name, &ids).map(|()| new)
+    revert::refuse_final(&stream.name, &ids).map(|()| new)
 }
 
 fn refusal(stream: &str, why: Refusal) -> Failure {

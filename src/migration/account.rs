@@ -12,7 +12,7 @@ use crate::migration::role;
 use crate::pg::catalog_changes;
 use crate::state::step::{Draft, Segment};
 use crate::state::transaction;
-use crate::tracking::pinned::Settings;
+use crate::tracking::table::text_settings::Settings;
 use gundb_core::SiteId;
 use gundb_core::migration::objects::{self, Fact, ObjectChanges, Objects, PART, agree, whole_of};
 use gundb_core::migration::{Position, ancestors};

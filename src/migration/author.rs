@@ -13,7 +13,7 @@ use crate::sql_function;
 use crate::state::step::{self, Before, Draft, Part, ShapedTable};
 use crate::state::transaction;
 use crate::tracking::partitions::hidden;
-use crate::tracking::untracked;
+use crate::tracking::past::untracked_tables;
 use gundb_core::migration::objects::ObjectChanges;
 use gundb_core::migration::{Entry, Kind, Next, TableChange, ancestors};
 use pgrx::pg_sys::{Datum, Oid};
@@ -177,7 +177,7 @@ fn append_step(
         let is_altered = |table: &&ShapedTable| now.iter().any(|new| new.oid == table.oid && new.shape != table.shape);
         for table in old.iter().filter(|table| tracked.iter().all(|(other, _)| *other != table.oid)).filter(is_altered)
         {
-            body.untracked.extend(untracked::was_tracked(table.oid)?.then(|| table.name.clone()));
+            body.untracked.extend(untracked_tables::was_tracked(table.oid)?.then(|| table.name.clone()));
         }
         tables = changes_since(old, now)?;
     }

@@ -10,7 +10,7 @@ use crate::migration::{account, lists, script, status};
 use crate::pg::boundary;
 use crate::pg::call::ret;
 use crate::sql_function;
-use crate::tracking::options::declare::for_each_table;
+use crate::tracking::declare::options::declare::for_each_table;
 use gundb_core::migration::{Kind, TableChange, hash};
 use gundb_core::tracked::options::TableOptions;
 use serde_json::json;

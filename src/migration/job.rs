@@ -12,7 +12,7 @@ use crate::migration::{account, lists, role};
 use crate::pg::{activity, guc, parser};
 use crate::state::step::{self, Runner};
 use crate::state::transaction;
-use crate::tracking::later;
+use crate::tracking::migrations::later_rows;
 use crate::tracking::partitions::{hidden, reveal};
 use gundb_core::migration::{Entry, Kind, Moment, Position};
 use gundb_core::{Epoch, Hlc, Run};
@@ -102,7 +102,7 @@ impl Attempt {
                 is_unproven: part.is_unproven,
                 ..moment.clone()
             };
-            moment.iter().map(of_part).try_for_each(later::set_moment)?;
+            moment.iter().map(of_part).try_for_each(later_rows::set_moment)?;
             self.statements.begin_part();
             script::run(part, Runner::Follower, |text| {
                 self.begun += 1;
@@ -115,7 +115,7 @@ impl Attempt {
             })?;
         }
         self.statement = None;
-        later::finish()?;
+        later_rows::finish()?;
         // The author has not meant to hide rows that it had yet to hear of.
         hidden::named_among(emptied, true)?.iter().try_for_each(reveal::without_partition)?;
         for table in if is_dump { catalog::shaped_tables()? } else { Vec::new() } {

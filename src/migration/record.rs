@@ -12,7 +12,7 @@ use crate::pg::{boundary, guc, spi, wal, written};
 use crate::settings;
 use crate::state::step::{self, Draft, Runner, StatementActs};
 use crate::state::transaction;
-use crate::tracking::options::ranges;
+use crate::tracking::keys::ranges;
 use pgrx::pg_sys::{Oid, ProcessUtilityContext};
 use std::cell::Cell;
 

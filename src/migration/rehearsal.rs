@@ -14,7 +14,7 @@ use crate::pg::subtransaction::{self, Subtransaction};
 use crate::pg::{boundary, parser, partition};
 use crate::state::step::{ChangedRow, Draft, Part, Runner, ShapedTable};
 use crate::state::transaction;
-use crate::tracking::capture::write_all;
+use crate::tracking::capture::trigger::write_all;
 use crate::tracking::table;
 use pgrx::pg_sys::Oid;
 use std::collections::{BTreeSet, HashSet};

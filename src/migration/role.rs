@@ -4,7 +4,7 @@ use crate::catalog::{self, Following, SchemaNote};
 use crate::error::{Error, Result, state};
 use crate::pg::{advisory, spi};
 use crate::replication::keyring;
-use crate::tracking::schema::rules::Rules;
+use crate::tracking::declare::schema::rules::Rules;
 use gundb_core::SiteId;
 use gundb_core::tracked::schema::SCHEMA_TRACKED;
 use uuid::Uuid;

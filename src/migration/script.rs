@@ -6,7 +6,7 @@ use crate::pg::guc;
 use crate::pg::parser::{self, Statement};
 use crate::pg::spi::{self, Mode};
 use crate::state::step::{Part, Runner, Running};
-use crate::tracking::options::home;
+use crate::tracking::capture::home;
 use core::ffi::CStr;
 use std::ffi::CString;
 

@@ -9,8 +9,10 @@ use crate::migration::script::{excerpt, execute};
 use crate::pg::parser::{Statement, Target};
 use crate::pg::subtransaction;
 use crate::state::step::{self, Part};
-use crate::tracking::pinned::Settings;
-use crate::tracking::{capture, later, merge};
+use crate::tracking::capture::trigger;
+use crate::tracking::merge;
+use crate::tracking::migrations::later_rows;
+use crate::tracking::table::text_settings::Settings;
 
 /// The statements of one entry.
 #[derive(Default)]
@@ -80,7 +82,7 @@ impl Statements {
         self.has_new_table |= statement.tag() == "CREATE TABLE";
         if statement.is_ddl() {
             self.is_ready_to_write = false;
-            return later::lower();
+            return later_rows::lower();
         }
         if core::mem::replace(&mut self.is_ready_to_write, true) {
             return Ok(());
@@ -89,7 +91,7 @@ impl Statements {
             track_schemas()?;
         }
         retry_late_rows()?;
-        later::raise(part)
+        later_rows::raise(part)
     }
 
     /// PostgreSQL at most warns of a REVOKE on an object of another role, so its result is checked.
@@ -171,7 +173,7 @@ fn with_pinned_settings<T>(f: impl FnOnce() -> T) -> T {
 fn retry_late_rows() -> Result<()> {
     catalog::late_tables()?
         .into_iter()
-        .try_for_each(|table| capture::write_all().and_then(|()| merge::retry(table).map(drop)))
+        .try_for_each(|table| trigger::write_all().and_then(|()| merge::retry(table).map(drop)))
 }
 
 /// The report of this site names the tables that are refused.

@@ -10,7 +10,7 @@ use crate::migration::entries::Body;
 use crate::migration::plan::{Duty, Job, Plan, abridged, unjoined_tables, why_missing};
 use crate::pg::call::ret;
 use crate::pg::spi;
-use crate::tracking::outdated;
+use crate::tracking::table::outdated_sites;
 use crate::{sql_function, trust};
 use gundb_core::migration::{Kind, Position, SCHEMA_REPORTED, ancestors};
 use gundb_core::sync::filter::SCHEMA_STREAM;
@@ -164,7 +164,7 @@ pub fn all_read_list_changes() -> Result<bool> {
     let is_old = |(site, (_, report)): &(SiteId, (Hlc, Report))| {
         report.follows.is_some() && !report.reads_list_changes && !gone.contains(site)
     };
-    Ok(!reports()?.into_iter().any(|report| is_old(&report)) && outdated::sites()?.is_empty())
+    Ok(!reports()?.into_iter().any(|report| is_old(&report)) && outdated_sites::sites()?.is_empty())
 }
 
 /// Returns true if a site has reported that it runs the steps of this one.

@@ -18,7 +18,7 @@ use crate::sql_function;
 use crate::state::listeners::{self, Audience};
 use crate::state::place::{Standing, has_past, here, record, standing};
 use crate::state::{shared, transaction};
-use crate::tracking::used_keys::{end_skipping, skip_keys};
+use crate::tracking::keys::after_restore::{end_skipping, skip_keys};
 use gundb_core::copy_detection::{Location, decode_question, encode_answer, encode_question};
 use pgrx::pg_sys;
 

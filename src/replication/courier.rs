@@ -5,12 +5,10 @@
 use crate::catalog;
 use crate::error::{Error, Result, state};
 use crate::pg::call::{Call, RowSet, ret};
-use crate::pg::rewrite;
-use crate::pg::{advisory, boundary, datum};
-use crate::replication::keyring;
+use crate::pg::{advisory, boundary, datum, rewrite};
 use crate::replication::session::{failure, malformed};
 use crate::replication::store::{Database, is_read_only, repeat_first_name};
-use crate::replication::{buffer, incoming, peer};
+use crate::replication::{buffer, incoming, keyring, peer};
 use crate::sql_function;
 use crate::state::transaction;
 use crate::tracking::table;

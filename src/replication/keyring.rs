@@ -242,9 +242,11 @@ fn revert(stream: StreamId, reverts: Vec<NewEvent>) -> Result<()> {
     read(|keys| refuse_final(keys.log()?, &table.name, &gundb_trust::late::named_by_hand(&reverts), run::now_ms()))?;
     let label = stream::label(table.table)?;
     let insert = |spi: &spi::Spi| appending(table.table, || catalog::append_events(spi, &label, &reverts));
-    tracking::capture::write_all()?;
+    tracking::capture::trigger::write_all()?;
     spi::as_table_owner(table.table, || in_replica_mode(pg_sys::Oid::INVALID, || spi::connect(insert)))?;
-    let Some(first) = tracking::part::tables_in(&table.name)?.first().and(reverts.first()) else { return Ok(()) };
+    let Some(first) = tracking::table::part::tables_in(&table.name)?.first().and(reverts.first()) else {
+        return Ok(());
+    };
     catalog::note_reverts(&table.name)?;
     let cause = read(|keys| keys.events_of_id(stream, first.id))?.pop();
     tracking::merge::refresh(&table.name, reverts.into_iter().filter_map(|revert| revert.key), cause.as_ref())

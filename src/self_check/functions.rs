@@ -6,7 +6,7 @@ use crate::pg::{boundary, datum, spi};
 use crate::self_check::relation::{Relation, differences_of, scopes_of, with_relation};
 use crate::self_check::results::{self, Listed};
 use crate::self_check::walk::{LISTED_MAX, Progress, Walk};
-use crate::tracking::refusal::refuse_stranger;
+use crate::tracking::declare::refusal::refuse_stranger;
 use crate::view::batch::BETWEEN;
 use crate::view::difference::{Difference, Key, Problem};
 use crate::{catalog, sql_function, tracking, view};
@@ -48,7 +48,7 @@ sql_function! {
         let record = walk(relation, usize::MAX, |keys| {
             found = keys.len() as u64;
             match tracking::table::find(relation)? {
-                Some(_) => tracking::mend::mend(relation, keys.into_iter().flatten().collect(), theirs),
+                Some(_) => tracking::past::mend::mend(relation, keys.into_iter().flatten().collect(), theirs),
                 None => view::rebuild::mend(relation),
             }
         })?;
@@ -108,9 +108,9 @@ fn damage_of(relation: Oid) -> Result<String> {
 
 /// Makes events of what the transaction has changed. Raises an error if a running statement is changing the relation.
 fn catch_up(relation: Oid) -> Result<()> {
-    tracking::capture::write_all()?;
+    tracking::capture::trigger::write_all()?;
     let refuse = |relation: &Relation| match relation {
-        Relation::Table(tracked) => tracking::unfinished::refuse_unfinished(tracked.table),
+        Relation::Table(tracked) => tracking::capture::running_statements::refuse_unfinished(tracked.table),
         Relation::View(view) if view::is_behind(relation.stream_table()?)? => {
             let message = format!("the views of stream \"{}\" are being updated", view.record.stream);
             let hint = "Call this function by a SELECT of its own, not from a trigger or a statement that appends.";

@@ -23,7 +23,7 @@ pub enum Relation {
 /// The position of a walk through either kind of relation.
 #[derive(Default)]
 pub struct Cursor {
-    table: tracking::check::Cursor,
+    table: tracking::past::self_check::Cursor,
     view: view::check::Cursor,
 }
 
@@ -67,7 +67,7 @@ impl Relation {
             return Ok(Some(Relation::Table(tracked)));
         }
         if let Some(name) = stream::name_of_table(oid)? {
-            let parts = tracking::part::all_in(&name)?;
+            let parts = tracking::table::part::all_in(&name)?;
             return Ok(parts.first().is_some_and(|part| part.scoping().is_some()).then_some(Relation::Scope(parts)));
         }
         catalog::view_in_snapshot(oid)?.map(|record| Ok(Relation::View(Box::new(ViewTable::read(record)?)))).transpose()
@@ -99,8 +99,8 @@ impl Relation {
 
     pub fn subject(&self) -> Subject {
         match self {
-            Relation::Table(tracked) => tracking::check::subject(tracked),
-            Relation::Scope(parts) => tracking::check::subject_of_scope(parts[0].stream_name(), parts),
+            Relation::Table(tracked) => tracking::past::self_check::subject(tracked),
+            Relation::Scope(parts) => tracking::past::self_check::subject_of_scope(parts[0].stream_name(), parts),
             Relation::View(view) => view::check::subject(view),
         }
     }
@@ -108,9 +108,9 @@ impl Relation {
     /// Compares the next rows with their events, through the active snapshot. Returns true if there are more.
     pub fn step(&self, cursor: &mut Cursor, scope: Scope, found: &mut Vec<Difference>) -> Result<bool> {
         match self {
-            Relation::Table(tracked) => tracking::check::step(tracked, &mut cursor.table, scope, found),
+            Relation::Table(tracked) => tracking::past::self_check::step(tracked, &mut cursor.table, scope, found),
             Relation::Scope(parts) => match scope {
-                Scope::All(tally) => tracking::check::digest_step(parts, &mut cursor.table, tally),
+                Scope::All(tally) => tracking::past::self_check::digest_step(parts, &mut cursor.table, tally),
                 Scope::Keys(_) => Ok(false),
             },
             Relation::View(view) => view::check::step(view, &mut cursor.view, scope, found),

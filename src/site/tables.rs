@@ -12,13 +12,14 @@ use crate::log::run;
 use crate::pg::scan::{EventScan, Stored, Visibility};
 use crate::pg::{advisory, spi};
 use crate::settings;
-use crate::tracking::closed::HeldHistory;
-use crate::tracking::column::is_crdt;
-use crate::tracking::declarations::Declarations;
-use crate::tracking::events::Appender;
-use crate::tracking::histories::{Histories, change, incomplete, with_histories};
-use crate::tracking::table::Tracked;
-use crate::tracking::{blank, merge, part};
+use crate::tracking::capture::appender::Appender;
+use crate::tracking::conflicts::closed_history::HeldHistory;
+use crate::tracking::declare::blank_copies;
+use crate::tracking::merge;
+use crate::tracking::past::histories::{Histories, change, incomplete, with_histories};
+use crate::tracking::table::column::is_crdt;
+use crate::tracking::table::declarations::Declarations;
+use crate::tracking::table::{Tracked, part};
 use crate::view::build::clock_of;
 use crate::view::check_cursor::KeyCursor;
 use crate::view::contexts::Contexts;
@@ -84,7 +85,7 @@ fn tracked(stream: &str) -> Result<Tracked> {
 
 /// Returns the parts in a stream whose rows follow its events. A table has such rows once it has joined.
 fn joined_parts(stream: &str) -> Result<Vec<Tracked>> {
-    let joined = |part: Tracked| Ok(blank::awaited_site(&part)?.is_none().then_some(part));
+    let joined = |part: Tracked| Ok(blank_copies::awaited_site(&part)?.is_none().then_some(part));
     part::all_in(stream)?.into_iter().map(joined).filter_map(Result::transpose).collect()
 }
 

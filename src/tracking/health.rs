@@ -7,12 +7,16 @@ use crate::pg::scan::Visibility;
 use crate::pg::{partition, spi};
 use crate::replication::delivery;
 use crate::state::stream;
-use crate::tracking::declarations::own_sites;
-use crate::tracking::histories::{Histories, contested_parts, each_history, with_histories};
-use crate::tracking::options::health::Findings;
+use crate::tracking::conflicts::{loss_problems, open_clashes, orphans};
+use crate::tracking::declare::options::health::Findings;
+use crate::tracking::declare::{blank_copies, joining_columns, refusal};
+use crate::tracking::keys::own_keys;
+use crate::tracking::migrations::{first_values, follower_hints, once};
 use crate::tracking::partitions::hidden;
+use crate::tracking::past::histories::{Histories, contested_parts, each_history, with_histories};
+use crate::tracking::scopes;
+use crate::tracking::table::declarations::own_sites;
 use crate::tracking::table::{self, Part, Tracked};
-use crate::tracking::{blank, clashes, first, followers, keys, loss_problems, once, orphans, refusal, scopes, stage};
 use crate::view::build::clock_of;
 use crate::{catalog, sql_function};
 use gundb_core::SiteId;
@@ -73,7 +77,7 @@ fn all_problems() -> Result<Vec<Problem>> {
     all.extend(delivery::problems()?);
     all.extend(once::problems()?);
     all.extend(of_options.finish()?);
-    crate::tracking::schema::drift::problems(&mut all)?;
+    crate::tracking::declare::schema::drift::problems(&mut all)?;
     Ok(all)
 }
 
@@ -145,10 +149,10 @@ fn problems(
     found.extend(hidden::note(tracked, &label)?);
     if tracked.is_divided() {
         found.extend(scopes::health::bypass(&label, &clock)?.filter(|_| tracked.declarations.gained().is_none()));
-        each_history(&contested_parts(tracked)?, Visibility::Snapshot, |part| clashes::problems(part, found))?;
+        each_history(&contested_parts(tracked)?, Visibility::Snapshot, |part| open_clashes::problems(part, found))?;
         found.dedup_by(|a, b| a.message == b.message);
     } else {
-        clashes::problems(histories, found)?;
+        open_clashes::problems(histories, found)?;
     }
     let writers = BTreeSet::from_iter(clock.iter().map(|head| Some(head.site).filter(|site| !own.contains(site))));
     of_options.of_table(tracked, &label, writers.len())?;
@@ -169,7 +173,7 @@ fn call(function: &str, label: &str) -> String {
 /// Returns the problem of a table that has not joined the table of another site.
 fn blank_problem(tracked: &Tracked, label: &str, other: &str) -> Result<Problem> {
     let waits = format!("Table {label} cannot be written, since it has not joined the table of {other} yet.");
-    Ok(if blank::has_own_events(tracked)? {
+    Ok(if blank_copies::has_own_events(tracked)? {
         let message = format!(
             "Table {label} was written here without having joined the table of {other}. Its rows may have replaced rows \
              with the same keys at the other sites."
@@ -178,9 +182,9 @@ fn blank_problem(tracked: &Tracked, label: &str, other: &str) -> Result<Problem>
         Problem::critical(Code::TableWrittenUnjoined, message)
             .advise("Give new keys to the rows that you want to keep here.")
             .command("Then bring back the others' rows everywhere:", take_theirs)
-    } else if let Some(doubt) = stage::doubt_of(tracked)? {
+    } else if let Some(doubt) = joining_columns::doubt_of(tracked)? {
         Problem {
-            steps: vec![stage::remedy(label)],
+            steps: vec![joining_columns::remedy(label)],
             ..Problem::critical(Code::TableJoinInDoubt, format!("{waits} {doubt}"))
         }
     } else {
@@ -204,13 +208,13 @@ fn first_value_problems(tracked: &Tracked, label: &str, found: &mut Vec<Problem>
             found.push(Problem::warning(Code::FirstValueDisputed, message).advise(remedy));
         }
     }
-    for column in first::stale(tracked) {
+    for column in first_values::stale(tracked) {
         let message =
             format!("Column \"{}\" of {label} is being written again, as the other sites have it.", column.name);
         let problem = Problem::warning(Code::ColumnRewriting, message);
         found.push(problem.command("Wait for the worker, or run", call("retry_pending", label)));
     }
-    for (column, site) in first::undecided(tracked) {
+    for (column, site) in first_values::undecided(tracked) {
         let message = format!(
             "Column \"{}\" of {label} has no agreed value for the rows that were written without it.",
             column.name
@@ -243,7 +247,7 @@ fn column_problems(tracked: &Tracked, label: &str, found: &mut Vec<Problem>) -> 
             );
             let remedy = "Run the missing migration here. If there is none, rename the column, add it again, and copy \
                           the values that you want to keep.";
-            found.push(Problem::warning(Code::ColumnReplaced, message).advise(followers::advice_or(remedy)?));
+            found.push(Problem::warning(Code::ColumnReplaced, message).advise(follower_hints::advice_or(remedy)?));
         }
     }
     Ok(())
@@ -258,7 +262,7 @@ fn sequence_problems(tracked: &Tracked, label: &str, found: &mut Vec<Problem>) -
             let is_shared = !tracked.declarations.layouts_of_others(tracked.declarations.origin)?.is_empty();
             let problem = Problem::new(Code::SequenceOwner, Status::Critical.when(is_shared), message);
             found.push(problem.advise(format!("ALTER SEQUENCE {} OWNER TO the owner of the table.", sequence.label)));
-        } else if !awaits_number && !keys::has_range(tracked, &sequence) && sequence.is_used_up()? {
+        } else if !awaits_number && !own_keys::has_range(tracked, &sequence) && sequence.is_used_up()? {
             let message = format!("Sequence {} has no keys, so inserts into {label} fail.", sequence.label);
             let problem = Problem::critical(Code::SequenceEmpty, message)
                 .advise("Exchange events in both directions with a site that tracks the table; it gives keys by itself.")

@@ -1,7 +1,7 @@
-//! Schedule for the [watches](crate::tracking::orphans::watch) of large tables.
+//! Schedule for the [watches](crate::tracking::conflicts::orphans::watch) of large tables.
 
 use crate::error::Result;
-use crate::tracking::orphans::watch::{self, Watch};
+use crate::tracking::conflicts::orphans::watch::{self, Watch};
 use crate::worker::chore::chore;
 use gundb_site::Timer;
 use std::time::{Duration, Instant};

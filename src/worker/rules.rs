@@ -1,4 +1,4 @@
-//! The process that checks [declared rules](crate::tracking::options::rules), and its schedule. A query cannot be cut
+//! The process that checks [declared rules](crate::tracking::conflicts::rules), and its schedule. A query cannot be cut
 //! into steps, so it does not run in the worker.
 //!
 //! Unsafe: background workers, timeouts.
@@ -10,8 +10,8 @@ use crate::pg::activity;
 use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::guc::GucGuard;
 use crate::settings;
-use crate::tracking::options::column_rules::{self, KeyCheck};
-use crate::tracking::options::rules::{self, PENDING};
+use crate::tracking::conflicts::column_rules::{self, KeyCheck};
+use crate::tracking::conflicts::rules::{self, PENDING};
 use crate::tracking::table;
 use crate::worker::child::{self, Child};
 use crate::worker::chore::chore;

@@ -1,21 +1,21 @@
-//! The worker's duties for tracked tables: late rows, blocks of keys, and their [upkeep](crate::tracking::upkeep).
+//! The worker's duties for tracked tables: late rows, blocks of keys, and their [upkeep](crate::tracking::declare::upkeep).
 //!
 //! Must hold: each table has its own transaction, and its failure is reported and stops nothing else.
 
 use crate::catalog::{self, SchemaNote, SchemaProgress, SchemaStage};
 use crate::error::{Result, state};
 use crate::log::heads;
-use crate::pg::attempt::LockTimeout;
-use crate::pg::attempt::if_possible;
+use crate::pg::attempt::{LockTimeout, if_possible};
 use crate::pg::scan::Visibility;
 use crate::pg::subtransaction;
 use crate::state::place::{Standing, standing};
-use crate::tracking::concerned::Concerned;
-use crate::tracking::options::{declare, follow, ranges};
+use crate::tracking::declare::concerned_tables::Concerned;
+use crate::tracking::declare::options::{declare, follow};
+use crate::tracking::declare::upkeep::{self, Left, Rewrite};
+use crate::tracking::keys::{after_restore, own_keys, ranges};
 use crate::tracking::scopes::gain::switch;
 use crate::tracking::table::Tracked;
-use crate::tracking::upkeep::{self, Left, Rewrite};
-use crate::tracking::{keys, merge, table, used_keys};
+use crate::tracking::{merge, table};
 use crate::worker::chore::{chore, log_failure};
 use crate::worker::transaction::transaction;
 use gundb_core::sync::filter::SYSTEM_STREAM;
@@ -49,7 +49,7 @@ pub fn retry_late_rows() -> Result<bool> {
 }
 
 /// A table and its sequences, as its last check has left them.
-type Settled = (Rc<Tracked>, keys::Maintained);
+type Settled = (Rc<Tracked>, own_keys::Maintained);
 
 /// Schedule for the upkeep of tables and their sequences.
 #[derive(Default)]
@@ -157,7 +157,7 @@ impl KeyBlocks {
         let is_alone = !catalog::has_peered()? && self.sites.len() < 2;
         let may_give = if is_alone { None } else { Some(standing()? == Standing::Settled) };
         if may_give == Some(false) {
-            used_keys::skip_keys(LockTimeout::Short)?;
+            after_restore::skip_keys(LockTimeout::Short)?;
         }
         if core::mem::replace(&mut self.may_give, may_give) != may_give {
             self.settled.clear();
@@ -211,7 +211,7 @@ impl KeyBlocks {
     fn check(&mut self, table: Oid, stream: String) -> Result<()> {
         let begun = Instant::now();
         let rewrite = self.rewrites.get(&stream).cloned().unwrap_or_default();
-        let turn = self.may_give.map(|may_give| keys::Turn::Worker { may_give, sites: &self.sites });
+        let turn = self.may_give.map(|may_give| own_keys::Turn::Worker { may_give, sites: &self.sites });
         self.settled.remove(&stream);
         let pause = match for_table(table, || reporting(table, || maintain(table, rewrite, turn)))?.flatten() {
             Some((Left::Nothing, settled)) => {
@@ -248,7 +248,7 @@ fn try_lock(table: Oid) -> bool {
 }
 
 /// Takes a step in the upkeep of a table, and looks after its keys if they have a turn.
-fn maintain(table: Oid, rewrite: Rewrite, turn: Option<keys::Turn>) -> Result<(Left, Option<Settled>)> {
+fn maintain(table: Oid, rewrite: Rewrite, turn: Option<own_keys::Turn>) -> Result<(Left, Option<Settled>)> {
     if !try_lock(table) {
         return Ok((Left::Waiting, None));
     }
@@ -259,8 +259,8 @@ fn maintain(table: Oid, rewrite: Rewrite, turn: Option<keys::Turn>) -> Result<(L
     let is_waiting = follow::follow(&tracked)?;
     let Some(tracked) = table::find(table)? else { return Ok((Left::Nothing, None)) };
     let keys = match turn {
-        Some(turn) => keys::try_lock(&tracked)?.then(|| keys::maintain(&tracked, turn)).transpose()?,
-        None => Some(keys::Maintained::default()),
+        Some(turn) => own_keys::try_lock(&tracked)?.then(|| own_keys::maintain(&tracked, turn)).transpose()?,
+        None => Some(own_keys::Maintained::default()),
     };
     Ok(match (upkeep::step(&tracked, rewrite)?, keys.filter(|keys| !keys.is_waiting && !is_waiting)) {
         (Left::Nothing, None) => (Left::Waiting, None),

@@ -8,15 +8,16 @@ use crate::pg::attempt::AttemptError;
 use crate::pg::scan::{self, EventScan, Scan, Stored, Visibility};
 use crate::pg::spi;
 use crate::state::stream::Stream;
-use crate::tracking::histories::with_histories;
+use crate::tracking::declare::blank_copies;
 use crate::tracking::merge::batch::{self, Batch, ROWS_AT_ONCE};
 use crate::tracking::merge::informed::Informed;
 use crate::tracking::merge::job::Job;
 use crate::tracking::merge::queue::Queue;
 use crate::tracking::merge::row::{Arrived, Lack};
 use crate::tracking::merge::{late, own_values, slips};
-use crate::tracking::part;
-use crate::tracking::{blank, table};
+use crate::tracking::past::histories::with_histories;
+use crate::tracking::table;
+use crate::tracking::table::part;
 use gundb_core::tracked::CARRIED;
 use gundb_core::{Event, Hlc, Lane, SiteId};
 use pgrx::pg_sys;
@@ -116,7 +117,7 @@ pub unsafe fn bring_in(
     }
     let Some(tracked) = part::find(table, &stream.name)? else { return Ok(()) };
     // A blank copy gets all rows when it joins.
-    if blank::awaited_site(&tracked)?.is_some() {
+    if blank_copies::awaited_site(&tracked)?.is_some() {
         return Ok(());
     }
     // SAFETY: the caller's promise.

@@ -9,9 +9,10 @@ use crate::pg::attempt::{AttemptError, LockTimeout, attempt};
 use crate::pg::scan::Visibility;
 use crate::state::deferred::DeferredWork;
 use crate::state::{shared, transaction};
-use crate::tracking::begin::Snapshot;
-use crate::tracking::content::{Content, Row};
-use crate::tracking::histories::{Histories, each_history, with_histories};
+use crate::tracking::capture::all_rows;
+use crate::tracking::capture::running_statements::{are_written, is_unfinished};
+use crate::tracking::conflicts::checked_sums;
+use crate::tracking::declare::begin::Snapshot;
 use crate::tracking::merge::holders::Holder;
 use crate::tracking::merge::job::Job;
 use crate::tracking::merge::made_up;
@@ -20,11 +21,9 @@ use crate::tracking::merge::row::{self, Lack, Outcome};
 use crate::tracking::merge::swap::{self, Unindexed};
 use crate::tracking::merge::target::Triggers;
 use crate::tracking::merge::writer::{Found, Writer, with_writer};
-use crate::tracking::part;
-use crate::tracking::rows;
-use crate::tracking::sums;
-use crate::tracking::table::Tracked;
-use crate::tracking::unfinished::{are_written, is_unfinished};
+use crate::tracking::past::histories::{Histories, each_history, with_histories};
+use crate::tracking::table::row_text::{Content, Row};
+use crate::tracking::table::{Tracked, part};
 use gundb_core::Hlc;
 use gundb_core::tracked::Change;
 use gundb_core::{Event, SiteId};
@@ -157,8 +156,8 @@ pub fn remove_all(part: &Tracked) -> Result<()> {
 pub fn remove_where(part: &Tracked, mut is_surplus: impl FnMut(&Row) -> Result<bool>) -> Result<()> {
     let (mut keys, mut content, snapshot) = (Vec::new(), Content::of(part), Snapshot::latest()?);
     // SAFETY: the relation is open, and these are its rows.
-    rows::with_relation(part.table, |relation| unsafe {
-        rows::each(relation, snapshot.get(), |row| {
+    all_rows::with_relation(part.table, |relation| unsafe {
+        all_rows::each(relation, snapshot.get(), |row| {
             is_surplus(row)?.then(|| content.key(row)).transpose().map(|it| keys.extend(it))
         })
     })?;
@@ -397,7 +396,7 @@ impl<'a> Batch<'a> {
             Err(_) if self.histories.of(&job.key)?.row().is_none() => return Ok(()),
             _ => {}
         }
-        why.reason += &sums::totals(self.histories, &job.key, &why.sqlstate)?;
+        why.reason += &checked_sums::totals(self.histories, &job.key, &why.sqlstate)?;
         if ["42883", "42P01"].contains(&why.sqlstate.as_str()) {
             why.reason += "; give the functions of the table's checks and triggers a search path: ALTER FUNCTION ... SET search_path";
         } else if !why.reason.ends_with(';') {

@@ -8,21 +8,21 @@ use crate::error::{Result, state};
 use crate::pg::attempt::{AttemptError, LockTimeout, attempt};
 use crate::pg::spi;
 use crate::pg::subtransaction::Subtransaction;
-use crate::tracking::column::Column;
-use crate::tracking::content::Row;
-use crate::tracking::declarations::{Declarations, own_sites};
-use crate::tracking::events::Appender;
-use crate::tracking::first;
-use crate::tracking::histories::{Histories, History};
+use crate::tracking::capture::appender::Appender;
 use crate::tracking::merge::holders::Holder;
 use crate::tracking::merge::numbers::{Numbers, Offer};
 use crate::tracking::merge::row::{self, Lack};
 use crate::tracking::merge::target::Triggers;
 use crate::tracking::merge::twins::are_twins;
 use crate::tracking::merge::writer::{Found, Writer, with_writer};
+use crate::tracking::migrations::first_values;
+use crate::tracking::past::histories::{Histories, History};
 use crate::tracking::scopes::streams;
 use crate::tracking::table::Tracked;
-use crate::tracking::versions::tid_of;
+use crate::tracking::table::column::Column;
+use crate::tracking::table::declarations::{Declarations, own_sites};
+use crate::tracking::table::row_text::Row;
+use crate::tracking::table::row_versions::tid_of;
 use gundb_core::Json;
 use gundb_core::tracked::{CLASH, CLOSES, Claim, Concession, FirstStep, Patch, Settlement, UPDATED, UniqueColumn};
 use pgrx::pg_sys::ItemPointerData;
@@ -81,7 +81,7 @@ pub fn settle(histories: &Histories, blocked: &BTreeSet<String>) -> Result<BTree
 /// sites with the same events choose the same numbers.
 fn pairs(histories: &Histories, clashes: Vec<(String, Holder)>) -> Result<Vec<Pair>> {
     // A constraint that this site has added counts as new only once it is declared.
-    first::amend(&*first::reread(histories.tracked)?)?;
+    first_values::amend(&*first_values::reread(histories.tracked)?)?;
     let declarations = Declarations::read(&histories.tracked.stream)?;
     let layouts = declarations.shared_layouts();
     let own = own_sites()?;

@@ -6,11 +6,10 @@ use crate::error::{Error, Result, state};
 use crate::pg::boundary::try_pg;
 use crate::pg::call::ret;
 use crate::pg::datum::MICROSECONDS_1970_TO_2000;
-use crate::tracking::column::Column;
-use crate::tracking::conversion;
-use crate::tracking::pinned::{self, Settings};
-use crate::tracking::table::Tracked;
-use crate::tracking::told::text_for;
+use crate::tracking::table::column::Column;
+use crate::tracking::table::event_text::text_for;
+use crate::tracking::table::text_settings::{self, Settings};
+use crate::tracking::table::{Tracked, conversion};
 use gundb_core::Json;
 use gundb_core::timestamp::Micros;
 use pgrx::pg_sys::{self, Datum, Oid};
@@ -72,7 +71,7 @@ impl<'a> Input<'a> {
         });
         // NULL is read too, since a domain may refuse it.
         let source = text.map(ret::c_string).transpose()?.map_or(core::ptr::null_mut(), Datum::cast_mut_ptr);
-        let _settings = (Settings::pin(), text.filter(|_| column.has_money).and_then(pinned::money_for));
+        let _settings = (Settings::pin(), text.filter(|_| column.has_money).and_then(text_settings::money_for));
         // SAFETY: the input function of the column's type.
         let value = try_pg(|| unsafe { InputFunctionCall(function, source, *parameter, column.modifier) })?;
         debug_assert!(parsed.is_none_or(|parsed| parsed == value), "PostgreSQL reads {text:?} otherwise");

@@ -2,8 +2,8 @@
 
 use crate::catalog::Lateness;
 use crate::error::Result;
-use crate::tracking::histories::Histories;
 use crate::tracking::merge::row::{Arrived, Lack};
+use crate::tracking::past::histories::Histories;
 use gundb_core::Json;
 
 /// A row to write.

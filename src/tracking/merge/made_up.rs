@@ -8,13 +8,13 @@ use crate::catalog::RowEvent;
 use crate::error::{Result, state};
 use crate::pg::attempt::AttemptError;
 use crate::pg::spi;
-use crate::tracking::column::Column;
-use crate::tracking::content::Before;
-use crate::tracking::events::Appender;
-use crate::tracking::histories::Histories;
+use crate::tracking::capture::appender::Appender;
 use crate::tracking::merge::target::Triggers;
 use crate::tracking::merge::writer::{Writer, with_writer};
-use crate::tracking::told::{ANYTHING_ELSE, ExpectedRow};
+use crate::tracking::past::histories::Histories;
+use crate::tracking::table::column::Column;
+use crate::tracking::table::event_text::{ANYTHING_ELSE, ExpectedRow};
+use crate::tracking::table::row_text::Before;
 use gundb_core::tracked::UPDATED;
 use uuid::Uuid;
 

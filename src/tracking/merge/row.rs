@@ -1,14 +1,14 @@
 //! Brings one row to what its events give.
 
 use crate::error::Result;
-use crate::tracking::content::{Row, is_same};
-use crate::tracking::histories::{Histories, History, RawChange};
+use crate::tracking::keys::interleaved;
 use crate::tracking::merge::holders::Holder;
 use crate::tracking::merge::informed::Informed;
 use crate::tracking::merge::own_values;
 use crate::tracking::merge::writer::{Found, Writer};
-use crate::tracking::options::interleaved;
 use crate::tracking::partitions::placement::Placement;
+use crate::tracking::past::histories::{Histories, History, RawChange};
+use crate::tracking::table::row_text::{Row, is_same};
 use gundb_core::fold::EventPosition;
 use gundb_core::tracked::{Action, CARRIED, Change, Patch, merge_crdts, number};
 use gundb_core::{Clock, Dot, StreamId};

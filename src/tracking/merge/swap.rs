@@ -1,10 +1,10 @@
 //! Writes rows that wait for each other's unique values: first all rows, then their index entries.
 
 use crate::error::{Error, Result, state};
-use crate::tracking::histories::Histories;
 use crate::tracking::merge::holders::Holder;
 use crate::tracking::merge::row::{self, Lack};
 use crate::tracking::merge::writer::{Found, Writer};
+use crate::tracking::past::histories::Histories;
 use gundb_core::SiteId;
 use pgrx::pg_sys::ItemPointerData;
 use std::collections::{BTreeMap, BTreeSet};

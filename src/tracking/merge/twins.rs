@@ -8,10 +8,10 @@ use crate::error::Result;
 use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::scan::EventScan;
 use crate::pg::spi;
-use crate::tracking::column::Column;
-use crate::tracking::forget::values_of_key;
-use crate::tracking::histories::Histories;
+use crate::tracking::past::forget::values_of_key;
+use crate::tracking::past::histories::Histories;
 use crate::tracking::table::Tracked;
+use crate::tracking::table::column::Column;
 use gundb_core::tracked::names::is_counter;
 use pgrx::pg_sys;
 

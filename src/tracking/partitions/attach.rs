@@ -14,19 +14,23 @@ use crate::settings;
 use crate::state::changes::{First, Origin};
 use crate::state::partitions::Tid;
 use crate::state::transaction;
-use crate::tracking::begin::Snapshot;
-use crate::tracking::content::Content;
-use crate::tracking::histories::each_history;
-use crate::tracking::join::Joiner;
+use crate::tracking::capture::running_statements::{next_command, refuse_unfinished};
+use crate::tracking::capture::{all_rows, unsent_changes};
+use crate::tracking::declare::begin::Snapshot;
+use crate::tracking::declare::blank_copies;
+use crate::tracking::declare::differences::{ByRow, by_row};
+use crate::tracking::declare::join::Joiner;
+use crate::tracking::merge;
+use crate::tracking::migrations::first_values;
 use crate::tracking::partitions::placement::{self, Placement};
 use crate::tracking::partitions::{hidden, reveal};
+use crate::tracking::past::histories::each_history;
+use crate::tracking::past::untracked_tables;
 use crate::tracking::scopes::appenders::Appenders;
 use crate::tracking::scopes::children::Family;
-use crate::tracking::sync::{ByRow, by_row};
 use crate::tracking::table::Tracked;
-use crate::tracking::unfinished::{next_command, refuse_unfinished};
-use crate::tracking::versions::Versions;
-use crate::tracking::{blank, first, merge, reach, rows, untracked};
+use crate::tracking::table::row_text::Content;
+use crate::tracking::table::row_versions::Versions;
 use pgrx::PgMemoryContexts;
 use pgrx::pg_sys::{self, Oid};
 use std::collections::HashSet;
@@ -39,16 +43,16 @@ pub fn join(tracked: &Tracked, table: Oid) -> Result<()> {
     refuse_early_rows(tracked, &leaves)?;
     let add = |leaf: &Oid| transaction::with(|t| t.changes.partitions.add(*leaf));
     let numbers = leaves.iter().map(add).collect::<Result<Vec<_>>>()?;
-    let has_rows = rows::exist_in(&leaves)?;
+    let has_rows = all_rows::exist_in(&leaves)?;
     if has_rows {
-        blank::before_write(tracked)?;
-        reach::before_write(&*first::reread(tracked)?)?;
-    } else if blank::awaited_site(tracked)?.is_some() {
+        blank_copies::before_write(tracked)?;
+        unsent_changes::before_write(&*first_values::reread(tracked)?)?;
+    } else if blank_copies::awaited_site(tracked)?.is_some() {
         return Ok(());
     }
     // Until the commit, a delivery would not know the partition.
     advisory::lock_rows(tracked.table, pg_sys::ExclusiveLock)?;
-    let tracked = &*first::reread(tracked)?;
+    let tracked = &*first_values::reread(tracked)?;
     let mut overlapping = Vec::new();
     if Partition::of(table)?.default_level.is_none() && !hidden::ranges(tracked)?.is_empty() {
         let range = hidden::condition(tracked, &hidden::range_of(tracked, table)?)?;
@@ -99,7 +103,7 @@ fn changed_keys(tracked: &Tracked) -> Result<HashSet<String>> {
     let mut content = Content::of(tracked);
     let mut memory = PgMemoryContexts::new("gundb changed rows");
     // SAFETY: the relation is open, and these are its rows. A key needs no memory of the context.
-    rows::with_relation(tracked.table, |relation| unsafe {
+    all_rows::with_relation(tracked.table, |relation| unsafe {
         let mut versions = Versions::of_notes(relation, &notes)?;
         let mut keys = HashSet::new();
         for note in notes.iter().filter(|note| note.origin == Origin::Existed) {
@@ -116,7 +120,7 @@ fn changed_keys(tracked: &Tracked) -> Result<HashSet<String>> {
 fn give_rows(all: &mut ByRow, table: Oid, numbers: &[u16], changed: &HashSet<String>) -> Result<()> {
     let tracked = all.content.tracked;
     let label = catalog::quoted_table(table)?;
-    let forgotten = untracked::forgotten_keys(tracked)?;
+    let forgotten = untracked_tables::forgotten_keys(tracked)?;
     let mut joiner = Joiner::new(tracked, &[])?;
     let (mut appenders, family) = (Appenders::new(), Family::of(tracked)?);
     for &number in numbers {
@@ -124,7 +128,7 @@ fn give_rows(all: &mut ByRow, table: Oid, numbers: &[u16], changed: &HashSet<Str
         let default_level = Partition::of(leaf)?.default_level;
         // SAFETY: the snapshot is registered, and these are rows of the table.
         unsafe {
-            rows::each_in(tracked.table, leaf, Snapshot::latest()?.get(), |row, tid| {
+            all_rows::each_in(tracked.table, leaf, Snapshot::latest()?.get(), |row, tid| {
                 default_level.map_or(Ok(()), |level| hidden::refuse_row(tracked, row, level))?;
                 let key = all.content.key(row)?;
                 family.iter().try_for_each(|family| family.refuse_stray(row, &label))?;

@@ -8,10 +8,11 @@ use crate::log::restore;
 use crate::pg::partition::{self, Partition};
 use crate::pg::{relation, spi, wal};
 use crate::state::drop_permission;
+use crate::tracking::declare::refusal;
+use crate::tracking::migrations::key_guard;
+use crate::tracking::migrations::parse_tree::{PartitionChange, Statement};
 use crate::tracking::partitions::{attach, detach};
-use crate::tracking::statement::{PartitionChange, Statement};
 use crate::tracking::table::Tracked;
-use crate::tracking::{key_guard, refusal};
 use pgrx::pg_sys::{self, Oid};
 use std::rc::Rc;
 

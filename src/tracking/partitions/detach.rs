@@ -11,12 +11,12 @@ use crate::pg::advisory;
 use crate::pg::partition::{self, Partition};
 use crate::state::step::NamedRange;
 use crate::state::transaction;
-use crate::tracking::capture::write_all;
+use crate::tracking::capture::all_rows;
+use crate::tracking::capture::running_statements::refuse_unfinished;
+use crate::tracking::capture::trigger::write_all;
 use crate::tracking::partitions::{hidden, reveal};
-use crate::tracking::rows;
 use crate::tracking::table::Tracked;
-use crate::tracking::unfinished::refuse_unfinished;
-use crate::tracking::versions::Versions;
+use crate::tracking::table::row_versions::Versions;
 use pgrx::pg_sys::{self, Oid};
 
 /// Runs before the statement, with its locks. Returns the range if it hides it.
@@ -28,7 +28,7 @@ pub fn leave(tracked: &Tracked, table: Oid, is_concurrent: bool) -> Result<Optio
     let notes = transaction::with(|t| t.changes.unwritten(tracked.table).to_vec());
     noted.retain(|number| notes.iter().any(|note| note.tid.partition == *number));
     // During DETACH CONCURRENTLY others may still insert rows.
-    if is_concurrent || rows::exist_in(&leaves)? {
+    if is_concurrent || all_rows::exist_in(&leaves)? {
         refuse_without_range(tracked, table, is_concurrent)?;
         if !noted.is_empty() {
             write_all()?;
@@ -43,7 +43,7 @@ pub fn leave(tracked: &Tracked, table: Oid, is_concurrent: bool) -> Result<Optio
     }
     note_emptied(tracked, &hidden::range_of(tracked, table)?);
     // The deleted rows may come back in other partitions before the commit.
-    rows::with_relation(tracked.table, |relation| {
+    all_rows::with_relation(tracked.table, |relation| {
         // SAFETY: the relation is open.
         let mut versions = unsafe { Versions::of_notes(relation, &notes)? };
         for number in noted {
@@ -56,7 +56,7 @@ pub fn leave(tracked: &Tracked, table: Oid, is_concurrent: bool) -> Result<Optio
 
 /// Ends the hiding of a range after DETACH CONCURRENTLY, if it has turned out to have no rows.
 pub fn end_if_empty(tracked: &Tracked, table: Oid, range: &PartitionRange) -> Result<()> {
-    if rows::exist_in(&partition::leaves(table)?)? {
+    if all_rows::exist_in(&partition::leaves(table)?)? {
         return Ok(());
     }
     note_emptied(tracked, range);

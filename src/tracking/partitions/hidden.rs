@@ -12,8 +12,8 @@ use crate::pg::guc::GucGuard;
 use crate::pg::{datum, spi};
 use crate::sql_function;
 use crate::state::step::NamedRange;
-use crate::tracking::content::Row;
-use crate::tracking::pinned::{self, Settings};
+use crate::tracking::table::row_text::Row;
+use crate::tracking::table::text_settings::{self, Settings};
 use crate::tracking::table::{self, HiddenRange, Tracked};
 use gundb_core::health::Problem;
 use gundb_core::quantity;
@@ -84,7 +84,7 @@ pub fn condition(tracked: &Tracked, range: &PartitionRange) -> Result<Condition>
 }
 
 fn with_pinned_literals<T>(f: impl FnOnce() -> Result<T>) -> Result<T> {
-    let _money = pinned::money();
+    let _money = text_settings::money();
     let _strings = GucGuard::new(c"standard_conforming_strings", c"on");
     let _settings = Settings::pin();
     f()

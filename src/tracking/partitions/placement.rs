@@ -6,11 +6,11 @@ use crate::error::Result;
 use crate::pg::relation::with_table;
 use crate::pg::routing::{self, Route};
 use crate::pg::{partition, spi};
-use crate::tracking::content::Row;
-use crate::tracking::conversion::{read, unless_refused};
 use crate::tracking::partitions::hidden;
+use crate::tracking::table::conversion::{read, unless_refused};
+use crate::tracking::table::event_text::key_texts;
+use crate::tracking::table::row_text::Row;
 use crate::tracking::table::{self, Tracked};
-use crate::tracking::told::key_texts;
 use pgrx::PgMemoryContexts;
 use pgrx::pg_sys::Oid;
 

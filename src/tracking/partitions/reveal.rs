@@ -12,15 +12,17 @@ use crate::pg::partition::{self, Partition};
 use crate::pg::scan::Visibility;
 use crate::pg::{advisory, spi};
 use crate::state::step::NamedRange;
-use crate::tracking::begin::Snapshot;
-use crate::tracking::capture::write_all;
-use crate::tracking::content::{Content, Row};
-use crate::tracking::histories::{Histories, each_history, incomplete_scope, with_histories};
+use crate::tracking::capture::all_rows;
+use crate::tracking::capture::running_statements::are_written;
+use crate::tracking::capture::trigger::write_all;
+use crate::tracking::declare::begin::Snapshot;
+use crate::tracking::merge;
+use crate::tracking::migrations::first_values;
 use crate::tracking::partitions::hidden;
 use crate::tracking::partitions::placement::{self, Placement};
+use crate::tracking::past::histories::{Histories, each_history, incomplete_scope, with_histories};
+use crate::tracking::table::row_text::{Content, Row};
 use crate::tracking::table::{self, HiddenRange, Part, Tracked};
-use crate::tracking::unfinished::are_written;
-use crate::tracking::{first, merge, rows};
 use pgrx::pg_sys::{self, Oid};
 use std::collections::HashSet;
 use std::ops::ControlFlow;
@@ -61,7 +63,7 @@ pub fn without_partition(named: &NamedRange) -> Result<()> {
     advisory::lock_rows(before.table, pg_sys::ExclusiveLock)?;
     let ended = Vec::from_iter(hidden::ranges(&before)?.iter().filter(|one| one.range.bounds == named.bounds));
     ended.iter().try_for_each(|one| hidden::set(&before, &one.range, false))?;
-    ranges(&*first::reread(&before)?, &ended, |_, _| true)?;
+    ranges(&*first_values::reread(&before)?, &ended, |_, _| true)?;
     are_written()
 }
 
@@ -90,7 +92,7 @@ pub fn after_pause(tracked: &Tracked) -> Result<()> {
             let default_level = Partition::within(tracked.table, leaf)?.and_then(|one| one.default_level);
             // SAFETY: the snapshot is registered, and these are rows of the table.
             unsafe {
-                rows::each_in(tracked.table, leaf, Snapshot::latest()?.get(), |row, _| {
+                all_rows::each_in(tracked.table, leaf, Snapshot::latest()?.get(), |row, _| {
                     if !numbers_with(&all, row)?.is_empty() {
                         default_level.map_or(Ok(()), |level| hidden::refuse_row(tracked, row, level))?;
                         present.insert(content.key(row)?);

@@ -4,9 +4,9 @@
 
 use crate::error::Result;
 use crate::settings;
-use crate::tracking::content::Row;
-use crate::tracking::events::Appender;
+use crate::tracking::capture::appender::Appender;
 use crate::tracking::scopes::streams;
+use crate::tracking::table::row_text::Row;
 use crate::tracking::table::{Part, Tracked};
 use pgrx::PgMemoryContexts;
 use pgrx::pg_sys;

@@ -6,9 +6,9 @@
 use crate::catalog;
 use crate::error::{Error, Result, state};
 use crate::pg::partition;
-use crate::tracking::content::{Row, is_same};
 use crate::tracking::scopes::children::{self, Family, values};
 use crate::tracking::table::Tracked;
+use crate::tracking::table::row_text::{Row, is_same};
 use gundb_core::StreamId;
 use pgrx::pg_sys;
 

@@ -4,8 +4,8 @@
 
 use crate::catalog::{self, Reference, SchemaTable};
 use crate::error::Result;
-use crate::tracking::key::key_places;
-use crate::tracking::rows::with_relation;
+use crate::tracking::capture::all_rows::with_relation;
+use crate::tracking::table::row_key::key_places;
 use crate::tracking::table::{self, Tracked};
 use gundb_core::tracked::options::{Columns, Scope, TableOptions};
 use pgrx::pg_sys::Oid;

@@ -3,15 +3,14 @@
 use crate::apply::in_replica_mode;
 use crate::catalog::{self, QualifiedName, SCOPE_COLUMN, TABLE_SCOPED};
 use crate::error::{Error, Result, state};
-use crate::pg::boundary;
-use crate::pg::{partition, spi};
+use crate::pg::{boundary, partition, spi};
 use crate::state::transaction;
-use crate::tracking::blank;
-use crate::tracking::declarations::{Declarations, Scoping};
-use crate::tracking::options::definitions;
+use crate::tracking::declare::blank_copies;
+use crate::tracking::declare::options::definitions;
 use crate::tracking::scopes::children::{self, Family};
 use crate::tracking::scopes::choice::Choice;
 use crate::tracking::scopes::streams;
+use crate::tracking::table::declarations::{Declarations, Scoping};
 use crate::tracking::table::{self, Tracked};
 use crate::view::lock;
 use gundb_core::SiteId;
@@ -130,7 +129,7 @@ pub fn prepare(tracked: &Tracked) -> Result<()> {
         return Err(unfit(tracked.table, &why)?.hint("Give it that owner, or another group.").into());
     }
     for part in tracked.parts()? {
-        if !catalog::is_history(part.stream_table()?)? && blank::has_written(part.stream_name())? {
+        if !catalog::is_history(part.stream_table()?)? && blank_copies::has_written(part.stream_name())? {
             let why = format!("stream \"{}\" has the name of one of its scopes", part.stream_name());
             return Err(unfit(tracked.table, &why)?.hint("Copy its events to another stream, and drop it.").into());
         }

@@ -1,4 +1,4 @@
-//! Scopes. Each is one stream, which has that scope's [parts](super::part) of all tables of a group.
+//! Scopes. Each is one stream, which has that scope's [parts](super::table::part) of all tables of a group.
 //!
 //! Must hold: no key or value of a scope gets into another stream. No event of one scope changes, hides or removes a
 //! row that a table shows of another.

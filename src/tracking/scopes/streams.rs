@@ -5,10 +5,9 @@ use crate::error::{Error, Result, state};
 use crate::pg::relation::has_row_security;
 use crate::pg::spi::{self, as_owner, as_table_owner};
 use crate::state::{shared, stream, transaction};
-use crate::tracking::declarations::{Declarations, own_sites};
-use crate::tracking::schema::rules::Rules;
-use crate::tracking::table::{Part, Tracked};
-use crate::tracking::{links, part};
+use crate::tracking::declare::schema::rules::Rules;
+use crate::tracking::table::declarations::{Declarations, own_sites};
+use crate::tracking::table::{Part, Tracked, linked_streams, part};
 use gundb_core::SiteId;
 use gundb_core::tracked::TABLE_TRACKED;
 use pgrx::pg_sys::Oid;
@@ -39,7 +38,9 @@ pub fn before_write(part: &Tracked) -> Result<()> {
     let Part::Scope(name) = &part.part else { return Ok(()) };
     let generation = shared::database()?.peers_generation();
     let last = part.open_scopes.borrow().get(&part.part).copied();
-    if !IS_REVERTING.get() && last.is_none_or(|(at, seen)| seen != generation || at.elapsed() >= links::CHECK_EVERY) {
+    if !IS_REVERTING.get()
+        && last.is_none_or(|(at, seen)| seen != generation || at.elapsed() >= linked_streams::CHECK_EVERY)
+    {
         if !spi::with_latest_snapshot(|| may_write(part))? {
             let message = format!("permission denied for \"{name}\" in table {}", catalog::quoted_table(part.table)?);
             return Err(Error::new(state::PRIVILEGE, message)
@@ -53,7 +54,7 @@ pub fn before_write(part: &Tracked) -> Result<()> {
 }
 
 pub fn may_write(part: &Tracked) -> Result<bool> {
-    Ok(is_hub(part)? || !links::is_sent_to_nobody(part.stream_name())?)
+    Ok(is_hub(part)? || !linked_streams::is_sent_to_nobody(part.stream_name())?)
 }
 
 /// Returns the site that begins the tables of a table's schema, or else the one that has begun the table.

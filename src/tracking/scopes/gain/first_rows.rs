@@ -4,13 +4,13 @@
 use crate::catalog::RowEvent;
 use crate::error::{Result, internal};
 use crate::pg::scan::Visibility;
-use crate::tracking::declarations::Gained;
-use crate::tracking::histories::with_histories;
+use crate::tracking::past::histories::with_histories;
 use crate::tracking::scopes::appenders::Appenders;
 use crate::tracking::scopes::children::Family;
 use crate::tracking::scopes::gain::leftovers::Releases;
 use crate::tracking::scopes::gain::placement::{has_scope, part_of, part_of_orphans};
 use crate::tracking::scopes::gain::search::{SINCE, Search, first_id};
+use crate::tracking::table::declarations::Gained;
 use crate::tracking::table::{Part, Tracked};
 use gundb_core::json::Object;
 use gundb_core::tracked::{Carried, Carry, Cut, INSERTED, WAS};

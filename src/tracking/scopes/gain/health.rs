@@ -3,11 +3,10 @@
 use crate::catalog::{self, LinkFilters, quote_literal};
 use crate::error::Result;
 use crate::replication::keyring;
-use crate::tracking::links;
-use crate::tracking::schema::drift::list;
+use crate::tracking::declare::schema::drift::list;
 use crate::tracking::scopes::gain::{late, old_stream, switch};
 use crate::tracking::scopes::streams::is_hub;
-use crate::tracking::table::Tracked;
+use crate::tracking::table::{Tracked, linked_streams};
 use gundb_core::health::{Code, Problem};
 use gundb_core::quantity;
 use gundb_core::sync::filter::Filter;
@@ -36,7 +35,7 @@ pub fn problems(group: &str, tables: &[Rc<Tracked>]) -> Result<Vec<Problem>> {
             gained.push(&**tracked);
         }
     }
-    let (mut found, links) = (Vec::new(), if gained.is_empty() { Vec::new() } else { links::all()? });
+    let (mut found, links) = (Vec::new(), if gained.is_empty() { Vec::new() } else { linked_streams::all()? });
     found.extend((!due.is_empty()).then(|| {
         warning(format!("Not all changes of {} are in scopes yet.", list(&due)))
             .advise("The worker waits for open transactions, and for parents that another site has yet to send.")

@@ -4,12 +4,12 @@
 use crate::catalog;
 use crate::error::Result;
 use crate::pg::scan::Visibility;
-use crate::tracking::column::Column;
-use crate::tracking::conversion::unless_refused;
-use crate::tracking::histories::{Histories, History, with_histories};
+use crate::tracking::past::histories::{Histories, History, with_histories};
 use crate::tracking::scopes::children::Family;
 use crate::tracking::scopes::gain::placement::{has_scope, if_valid, is_held, part_of, part_of_parent, texts_of};
 use crate::tracking::scopes::gain::search::{Members, content, knows};
+use crate::tracking::table::column::Column;
+use crate::tracking::table::conversion::unless_refused;
 use crate::tracking::table::{Part, Tracked};
 use gundb_core::forget::restored_id;
 use gundb_core::tracked::{Action, BECAME, Change};

@@ -4,13 +4,12 @@ use crate::catalog::{self, LinkFilters, QualifiedName, StreamKind};
 use crate::error::{Error, Result, state};
 use crate::pg::scan::{EventScan, Visibility};
 use crate::pg::spi::{self, as_table_owner};
-use crate::tracking::forget::tracked_by;
-use crate::tracking::histories::with_histories;
-use crate::tracking::links;
+use crate::tracking::past::forget::tracked_by;
+use crate::tracking::past::histories::with_histories;
 use crate::tracking::scopes::gain::late;
 use crate::tracking::scopes::gain::search::Search;
 use crate::tracking::scopes::streams::is_hub;
-use crate::tracking::table::{Part, Tracked};
+use crate::tracking::table::{Part, Tracked, linked_streams};
 use gundb_core::tracked::Change;
 use gundb_core::{Dot, SiteId, quantity};
 use pgrx::pg_sys::Oid;
@@ -25,7 +24,7 @@ pub fn before_drop(name: &str) -> Result<Option<(Oid, QualifiedName)>> {
     if is_hub(&tracked)? {
         return Err(refusal("this site copies its late events into scopes").into());
     }
-    if let Some(peer) = unswitched_peer(&tracked, &links::all()?) {
+    if let Some(peer) = unswitched_peer(&tracked, &linked_streams::all()?) {
         return Err(refusal(&format!("peer {peer} has not switched to scopes yet")).into());
     }
     let unsent = count_unsent(&tracked)?;

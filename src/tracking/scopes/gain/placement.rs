@@ -4,13 +4,13 @@
 
 use crate::error::{Failure, Result, internal, state};
 use crate::state::stream;
-use crate::tracking::column::Column;
-use crate::tracking::content::Row;
-use crate::tracking::conversion::read;
-use crate::tracking::forget::{first_text, values_of_key};
+use crate::tracking::past::forget::{first_text, values_of_key};
 use crate::tracking::scopes::children::Family;
+use crate::tracking::table::column::Column;
+use crate::tracking::table::conversion::read;
+use crate::tracking::table::event_text::text_for;
+use crate::tracking::table::row_text::Row;
 use crate::tracking::table::{Part, Tracked};
-use crate::tracking::told::text_for;
 use gundb_core::Json;
 
 /// Turns the error for an invalid scope into None.

@@ -9,22 +9,25 @@ use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, as_table_owner};
 use crate::pg::{advisory, boundary};
 use crate::state::{drop_permission, transaction};
-use crate::tracking::content::Content;
-use crate::tracking::declarations::{Declarations, Gained, Scoping};
-use crate::tracking::forget::{tracked_by, values_of_key};
-use crate::tracking::histories::with_histories;
-use crate::tracking::options::series;
+use crate::tracking::capture::all_rows::with_relation;
+use crate::tracking::capture::running_statements::{are_written, refuse_unfinished};
+use crate::tracking::capture::trigger;
+use crate::tracking::declare::refusal;
+use crate::tracking::declare::schema::drift::list;
+use crate::tracking::keys::series;
+use crate::tracking::merge;
+use crate::tracking::migrations::first_values;
 use crate::tracking::partitions::hidden;
-use crate::tracking::rows::with_relation;
-use crate::tracking::schema::drift::list;
+use crate::tracking::past::forget::{tracked_by, values_of_key};
+use crate::tracking::past::histories::with_histories;
 use crate::tracking::scopes::children::Family;
 use crate::tracking::scopes::choice::Choice;
 use crate::tracking::scopes::gain::placement::{if_valid, is_held};
 use crate::tracking::scopes::gain::{first_rows, late};
 use crate::tracking::scopes::{declare, strays, streams};
+use crate::tracking::table::declarations::{Declarations, Gained, Scoping};
+use crate::tracking::table::row_text::Content;
 use crate::tracking::table::{self, Part, Tracked};
-use crate::tracking::unfinished::{are_written, refuse_unfinished};
-use crate::tracking::{capture, first, merge, refusal};
 use crate::view::lock;
 use gundb_core::{StreamId, quantity};
 use pgrx::pg_sys::{self, Oid};
@@ -39,7 +42,10 @@ pub fn obstacle(tracked: &Tracked) -> Result<Option<String>> {
         format!("with scopes, its stream gets no more events. First drop {}", readers.join(", "))
     } else if spi::with_latest_snapshot(|| catalog::has_failed_rows(tracked.table))? {
         HAS_PENDING_ROWS.to_owned()
-    } else if first::stale(tracked).next().is_some() || !first::undecided(tracked).is_empty() || awaits_cut(tracked)? {
+    } else if first_values::stale(tracked).next().is_some()
+        || !first_values::undecided(tracked).is_empty()
+        || awaits_cut(tracked)?
+    {
         "it cannot gain scopes until its rows are settled; see gundb.health".to_owned()
     } else {
         return Ok(None);
@@ -59,7 +65,7 @@ pub fn lock(tables: &[(Rc<Tracked>, bool)]) -> Result<()> {
         let mode = if *is_child { pg_sys::AccessExclusiveLock } else { pg_sys::ExclusiveLock };
         locks.extend(lock::tree(tracked.table, mode)?.into_iter().chain([lock::appenders(tracked.stream_table()?)]));
     }
-    capture::write_all()?;
+    trigger::write_all()?;
     lock::briefly(&locks, || Ok(()))
 }
 
@@ -67,7 +73,7 @@ pub fn lock(tables: &[(Rc<Tracked>, bool)]) -> Result<()> {
 pub fn declare(table: Oid, choice: &Choice) -> Result<()> {
     // Deliveries that were under way have met the locks, and left their rows late.
     merge::retry(table)?;
-    capture::write_all()?;
+    trigger::write_all()?;
     let before = table::find(table)?.ok_or_else(|| internal("a tracked table is not tracked"))?;
     let refuse = |why: &str| {
         let message = format!("cannot give scopes to table {}", catalog::quoted_table(table)?);
@@ -136,11 +142,11 @@ fn divide(before: &Tracked, scoping: &Scoping) -> Result<Rc<Tracked>> {
     declare::prepare(&tracked)?;
     create_triggers(&tracked)?;
     are_written()?;
-    first::publish(&tracked, gundb_core::SiteId(scoping.origin), first::Proposals::new())?;
+    first_values::publish(&tracked, gundb_core::SiteId(scoping.origin), first_values::Proposals::new())?;
     catalog::delete_late_rows(Some(table))?;
     catalog::clear_contested(Some(table))?;
     catalog::skip_search(table)?;
-    first::reread(&tracked)
+    first_values::reread(&tracked)
 }
 
 fn note_switch(stream: &str, scoping: &Scoping) -> Result<()> {
@@ -188,7 +194,7 @@ pub fn catch_up_now(one: &Tracked) -> Result<bool> {
     let held = Vec::from_iter(held.map(|stream| Part::Scope(stream.name.clone())));
     let parent = |tracked: &Tracked| tracked.declarations.declared_scoping()?.parent.clone();
     while let Some(at) = due.iter().position(|it| due.iter().all(|other| Some(&other.stream) != parent(it).as_ref())) {
-        let tracked = first::reread(&due.remove(at))?;
+        let tracked = first_values::reread(&due.remove(at))?;
         catalog::lock(tracked.table, pg_sys::RowExclusiveLock)?;
         advisory::lock_rows(tracked.table, pg_sys::ExclusiveLock)?;
         match &tracked.declarations.gaining {
@@ -197,9 +203,9 @@ pub fn catch_up_now(one: &Tracked) -> Result<bool> {
         }
     }
     if one.declarations.gaining.is_some() && streams::is_hub(one)? {
-        warn_of_remade(&*first::reread(one)?, &held)?;
+        warn_of_remade(&*first_values::reread(one)?, &held)?;
     }
-    is_due(&*first::reread(one)?).map(|is_due| !is_due)
+    is_due(&*first_values::reread(one)?).map(|is_due| !is_due)
 }
 
 fn warn_of_remade(tracked: &Tracked, returned: &[Part]) -> Result<()> {

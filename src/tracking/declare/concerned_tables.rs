@@ -1,0 +1,69 @@
+//! The streams and sequences that new definitions concern. A migration of one table must not cost something for each of
+//! the others.
+//!
+//! Must hold: a type of definition that is not listed here concerns everything.
+//!
+//! Unsafe: the system stream's table.
+
+use crate::catalog::{SCOPES_LISTED, TABLE_SCOPED};
+use crate::error::Result;
+use crate::pg::scan::{self, EventScan, Visibility};
+use crate::tracking::declare::options::definitions::{OPTIONS_CONFIRMED, TABLE_OPTIONS};
+use crate::tracking::keys::ledger::{CLAIMED, GIVEN, INTERLEAVED, REQUESTED, SPENT};
+use crate::tracking::table::declarations::{TABLE_CONFIGURED, TABLE_RENAMED};
+use crate::view::online_build::with_stream;
+use core::ops::ControlFlow;
+use gundb_core::members::ACKNOWLEDGED;
+use gundb_core::migration::SCHEMA_REPORTED;
+use gundb_core::tracked::TABLE_TRACKED;
+use gundb_core::{Lane, STREAM_DECLARED, SiteId};
+use pgrx::pg_sys::Oid;
+use std::collections::BTreeSet;
+
+#[derive(Default)]
+pub struct Concerned {
+    pub is_everything: bool,
+    /// True if a table has got scopes.
+    pub has_scopes: bool,
+    /// Streams whose definitions, or whose tables' declarations, have changed.
+    pub streams: BTreeSet<String>,
+    /// Names of ledgers of keys with new entries.
+    pub ledgers: BTreeSet<String>,
+}
+
+impl Concerned {
+    /// Reads the events after these seqs in the table of the system stream.
+    pub fn read(system: Oid, lanes: &[(SiteId, Lane, u64)]) -> Result<Concerned> {
+        let mut all = Concerned::default();
+        with_stream(system, |relation, stream| {
+            lanes.iter().try_for_each(|&(site, lane, after)| {
+                let which = EventScan::Lane { index: stream.primary_key, site, lane, after };
+                // SAFETY: the relation is open.
+                unsafe {
+                    scan::walk(relation, which, Visibility::Latest, |event| {
+                        all.add(event.kind, event.key);
+                        Ok(ControlFlow::Continue(()))
+                    })
+                }
+            })
+        })?;
+        Ok(all)
+    }
+
+    fn add(&mut self, kind: &str, key: Option<&str>) {
+        match kind {
+            STREAM_DECLARED | TABLE_TRACKED | TABLE_CONFIGURED | TABLE_OPTIONS | OPTIONS_CONFIRMED | TABLE_SCOPED => {
+                self.has_scopes |= kind == TABLE_SCOPED;
+                self.streams.extend(key.map(str::to_owned))
+            }
+            CLAIMED | REQUESTED | GIVEN | SPENT => self.ledgers.extend(key.map(str::to_owned)),
+            // A `KeysSpent` comes with an interleaving.
+            INTERLEAVED | ACKNOWLEDGED | TABLE_RENAMED | SCHEMA_REPORTED | SCOPES_LISTED => {}
+            _ => self.is_everything = true,
+        }
+    }
+
+    pub fn has_stream(&self, name: &str) -> bool {
+        self.is_everything || self.streams.contains(name)
+    }
+}

@@ -1,0 +1,235 @@
+//! The ledger of a sequence's keys, as definitions in the system stream.
+
+use crate::catalog::{self, Sequence, TableDefinition};
+use crate::error::Result;
+use crate::log::run;
+use crate::pg::spi;
+use crate::tracking::declare::options::definitions;
+use crate::tracking::table;
+use gundb_core::SiteId;
+use gundb_core::tracked::key_blocks::{Block, Entry, KEY_MAX, Ledger};
+use gundb_core::tracked::numbering::{Interleaving, Stride};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+pub const CLAIMED: &str = "KeysClaimed";
+pub const REQUESTED: &str = "KeysRequested";
+pub const GIVEN: &str = "KeysGiven";
+pub const SPENT: &str = "KeysSpent";
+pub const INTERLEAVED: &str = "KeysInterleaved";
+
+/// Maximum requests of a site that may not define here, so that it cannot take all keys.
+const UNTRUSTED_REQUESTS_MAX: usize = 16;
+
+/// The data of an entry.
+#[derive(Serialize, Deserialize)]
+struct Data {
+    /// Origin of the table; tables that were begun apart have separate ledgers.
+    origin: Option<Uuid>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    to: Option<Uuid>,
+    /// In a request, the last block that the site has.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    keys: Option<(i64, i64)>,
+}
+
+/// The data of [`INTERLEAVED`].
+#[derive(Serialize, Deserialize)]
+struct Interleaved {
+    origin: Option<Uuid>,
+    /// The schema whose numbers are the remainders.
+    schema: String,
+    #[serde(flatten)]
+    keys: Turns,
+}
+
+/// The keys of an interleaving. A site before 0.6.0 reads only the first form. Beside the second it asks for a block.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Turns {
+    Keys(Interleaving),
+    KeysFromOne(Interleaving),
+}
+
+/// A sequence with its ledger.
+pub struct Keys {
+    pub sequence: Sequence,
+    /// Key of the ledger's definitions.
+    pub name: String,
+    origin: Option<Uuid>,
+    pub ledger: Ledger,
+    /// The schema of an interleaving whose site may define here, and this site's number in it.
+    pub schema: Option<String>,
+    pub number: Option<u32>,
+}
+
+/// Returns name and origin of a sequence's ledger. It is named after the column that has the sequence to itself,
+/// which outlasts renames, or else after the sequence. A ledger stays in use when other users come or go.
+pub fn ledger_of(sequence: &Sequence) -> Result<(String, Option<Uuid>)> {
+    if let Some((table, place)) = sequence.owner
+        && let Some(owner) = table::find(table)?
+        && let (Some(origin), Some((_, property))) = (owner.declarations.origin, owner.properties.get(&place))
+    {
+        let (name, origin) = (format!("{}/{property}", owner.stream), Some(origin.0));
+        if read(&name, origin)?.claimed() > 0 || sequence.is_owned && read(&sequence.label, None)?.claimed() == 0 {
+            return Ok((name, origin));
+        }
+    }
+    let of_sequence = (sequence.label.clone(), None);
+    if read(&sequence.label, None)?.claimed() > 0 {
+        return Ok(of_sequence);
+    }
+    Ok(ledgers_of_users(sequence)?.into_iter().min().unwrap_or(of_sequence))
+}
+
+/// Returns the ledgers that the columns which use a sequence have already, as after OWNED BY NONE.
+fn ledgers_of_users(sequence: &Sequence) -> Result<Vec<(String, Option<Uuid>)>> {
+    let mut ledgers = Vec::new();
+    for table in catalog::tables_of_sequence(sequence.oid)? {
+        let Some(user) = table::find(table)? else { continue };
+        for used in catalog::sequences_of(table)?.iter().filter(|used| used.oid == sequence.oid) {
+            let Some(column) = user.columns.iter().find(|column| column.name == used.column) else { continue };
+            let (name, origin) =
+                (format!("{}/{}", user.stream, column.property), user.declarations.origin.map(|it| it.0));
+            if read(&name, origin)?.claimed() > 0 {
+                ledgers.push((name, origin));
+            }
+        }
+    }
+    Ok(ledgers)
+}
+
+fn read(name: &str, origin: Option<Uuid>) -> Result<Ledger> {
+    read_with_schema(name, origin).map(|(ledger, _)| ledger)
+}
+
+fn read_with_schema(name: &str, origin: Option<Uuid>) -> Result<(Ledger, Option<String>)> {
+    let entry = |definition: TableDefinition| {
+        let data = definition.data::<Data>().filter(|data| data.origin == origin)?;
+        let block = data.keys.map(|(first, last)| Block { first, last });
+        let entry = match definition.kind.as_str() {
+            CLAIMED => Entry::Claim(block?),
+            REQUESTED => Entry::Request,
+            GIVEN => Entry::Gift(SiteId(data.to?), block?),
+            _ => Entry::Spent(block?),
+        };
+        Some((definition, entry, block.is_none()))
+    };
+    let mut all = definitions::standing(name, &[CLAIMED, REQUESTED, GIVEN, SPENT, INTERLEAVED])?;
+    let interleavings = Vec::from_iter(all.extract_if(.., |one| one.kind == INTERLEAVED));
+    let mut entries = all.into_iter().filter_map(entry).collect::<Vec<_>>();
+    // No other site can take the keys from the one that began the table, whatever its clock says.
+    entries
+        .sort_by_key(|(definition, entry, _)| !matches!(entry, Entry::Claim(_)) || Some(definition.site.0) != origin);
+    let (mut ledger, mut requests) = (Ledger::default(), BTreeMap::new());
+    for (TableDefinition { site, hlc, is_trusted, .. }, entry, had_no_keys) in entries {
+        // A first request that has crossed an unasked gift is answered already.
+        if had_no_keys && !ledger.blocks(site).is_empty() {
+            continue;
+        }
+        let count = requests.entry(site).or_insert(0);
+        *count += usize::from(entry == Entry::Request && !is_trusted);
+        if entry != Entry::Request || *count <= UNTRUSTED_REQUESTS_MAX {
+            ledger.record(site, hlc.millis(), entry);
+        }
+    }
+    for definition in interleavings {
+        let Some(data) = definition.data::<Interleaved>().filter(|data| data.origin == origin) else { continue };
+        ledger.interleave(
+            definition.site,
+            match data.keys {
+                Turns::Keys(keys) => keys,
+                Turns::KeysFromOne(keys) => Interleaving { is_from_one: true, ..keys },
+            },
+        );
+        if ledger.interleaving().is_some() {
+            return Ok((ledger, definitions::counts(&definition)?.then_some(data.schema)));
+        }
+    }
+    Ok((ledger, None))
+}
+
+impl Keys {
+    pub fn of(sequence: Sequence) -> Result<Keys> {
+        let (name, origin) = ledger_of(&sequence)?;
+        Keys::read(sequence, name, origin)
+    }
+
+    /// Reads the ledger that [`ledger_of`] has named.
+    pub fn read(sequence: Sequence, name: String, origin: Option<Uuid>) -> Result<Keys> {
+        let (ledger, schema) = read_with_schema(&name, origin)?;
+        let number = schema.as_deref().map(definitions::own_number).transpose()?.flatten();
+        let mut keys = Keys { sequence, name, origin, ledger, schema, number };
+        keys.sequence.stride = keys.stride().filter(|stride| keys.sequence.follows(*stride));
+        Ok(keys)
+    }
+
+    /// Returns this site's interleaved keys, whether or not its sequence gives them.
+    pub fn stride(&self) -> Option<Stride> {
+        self.ledger.interleaving()?.stride(self.number?)
+    }
+
+    /// Returns the keys that this site could interleave now.
+    pub fn to_interleave(&self, site: SiteId, sites: u32) -> Result<Option<Interleaving>> {
+        if self.sequence.increment != 1 || !self.ledger.may_interleave(site) {
+            return Ok(None);
+        }
+        let (floor, last) = (self.sequence.position()?, self.ledger.claimed() / 2);
+        let keys = Interleaving { floor, last, sites, is_from_one: false };
+        Ok(keys.is_valid().then_some(keys))
+    }
+
+    /// Interleaves the lower half of the keys. It counts as spent, so that no site gets a block there.
+    pub fn interleave(&mut self, site: SiteId, sites: u32, schema: &str) -> Result<()> {
+        // The floor is read once nobody else can draw.
+        self.sequence.count_by(1)?;
+        let Some(mut keys) = self.to_interleave(site, sites)? else { return Ok(()) };
+        // Applications refer to their first rows as 1.
+        if self.sequence.is_unused()? && spi::as_owner(catalog::outdated_sites)?.is_empty() {
+            keys = Interleaving { floor: 0, is_from_one: true, ..keys };
+        }
+        self.append(site, Entry::Spent(Block { first: 1, last: keys.last }))?;
+        self.ledger.interleave(site, keys);
+        (self.schema, self.number) = (Some(schema.to_owned()), definitions::own_number(schema)?);
+        let keys = if keys.is_from_one { Turns::KeysFromOne(keys) } else { Turns::Keys(keys) };
+        let data = Interleaved { origin: self.origin, schema: schema.to_owned(), keys };
+        catalog::define_for_table(INTERLEAVED, &self.name, &data)
+    }
+
+    /// Ends the interleaving of a site that is alone. The sequence goes on after its last key.
+    pub fn end_interleaving(&mut self) -> Result<()> {
+        if self.ledger.interleaving().is_none() {
+            return Ok(());
+        }
+        definitions::take_back(&self.name, &[SPENT, INTERLEAVED])?;
+        self.sequence.stride = None;
+        self.sequence.count_by(1)?;
+        self.sequence.release()
+    }
+
+    /// Claims all keys if nobody has, or the further ones of a type that has become wider.
+    pub fn claim(&mut self, site: SiteId) -> Result<()> {
+        let Sequence { bounds, type_max, .. } = self.sequence;
+        let claimed = self.ledger.claimed();
+        let is_widened = [i16::MAX.into(), i32::MAX.into()].contains(&claimed) && type_max > claimed;
+        if claimed > 0 && !(is_widened && self.ledger.blocks(site).iter().any(|block| block.contains(claimed))) {
+            return Ok(());
+        }
+        let readable = if self.sequence.position()? > KEY_MAX { i64::MAX - 1 } else { KEY_MAX };
+        let last = if is_widened || bounds.last <= 0 { type_max } else { bounds.last.min(type_max) };
+        self.append(site, Entry::Claim(Block { first: bounds.first.max(1), last: last.min(readable) }))
+    }
+
+    pub fn append(&mut self, site: SiteId, entry: Entry) -> Result<()> {
+        let (kind, to, block) = match entry {
+            Entry::Claim(block) => (CLAIMED, None, Some(block)),
+            Entry::Request => (REQUESTED, None, self.ledger.blocks(site).last().copied()),
+            Entry::Gift(to, block) => (GIVEN, Some(to.0), Some(block)),
+            Entry::Spent(block) => (SPENT, None, Some(block)),
+        };
+        self.ledger.record(site, run::now_ms(), entry);
+        let keys = block.map(|block| (block.first, block.last));
+        catalog::define_for_table(kind, &self.name, &Data { origin: self.origin, to, keys })
+    }
+}
