@@ -118,7 +118,7 @@ fn incomplete_read_copies() -> Result<Vec<Problem>> {
     if views.is_empty() {
         return Ok(problems);
     }
-    let log = forget::log::Database::for_reading()?;
+    let log = forget::log::DatabaseLog::for_reading()?;
     for (record, view) in &views {
         let has_null = |number: usize| catalog::has_null(record.relation, &view.columns.0[number].name);
         let name = catalog::table_label(record.relation)?;

@@ -7,7 +7,7 @@
 use crate::catalog;
 use crate::catalog::Needed;
 use crate::error::{Error, Result, state};
-use crate::pg::{boundary, lesser_code, spi};
+use crate::pg::{boundary, spi, untrusted_functions};
 use crate::state::change_log::{self, Change};
 use crate::state::{drop_permission, lane_heads, transaction};
 use pgrx::pg_sys::{self, Oid};
@@ -54,7 +54,7 @@ unsafe extern "C-unwind" fn object_access(
             previous(access, class, object, sub, arg);
         }
         if access == pg_sys::ObjectAccessType::OAT_FUNCTION_EXECUTE {
-            return lesser_code::before_call(object);
+            return untrusted_functions::before_call(object);
         }
         if access == pg_sys::ObjectAccessType::OAT_POST_ALTER && class == INHERITS && !drop_permission::is_allowed() {
             boundary::entry(|| refuse_no_inherit(object));

@@ -61,7 +61,7 @@ use crate::pg::attempt::AttemptError;
 use crate::pg::{advisory, partition};
 use crate::settings;
 use crate::state::deferred::DeferredWork;
-use crate::state::shared::Database;
+use crate::state::shared::DatabaseSlot;
 use crate::state::transaction;
 use gundb_core::apply::{BlockedTransactions, Bounds, EARLY_MAX, Incoming, Judge, Receiver, Verdict};
 use gundb_core::limits::{KEY_BYTES_MAX, TYPE_BYTES_MAX};
@@ -95,7 +95,7 @@ const REFUSED: &str = "table";
 
 /// State of an apply in progress.
 struct Work<'a> {
-    database: &'static Database,
+    database: &'static DatabaseSlot,
     local: &'a LocalState,
     bounds: &'a Bounds,
     leaves_out: bool,

@@ -10,7 +10,7 @@ use crate::pg::attempt::AttemptError;
 use crate::pg::{spi, subtransaction};
 use crate::state::change_log::{self, Change};
 use crate::state::deferred::DeferredWork;
-use crate::state::shared::Database;
+use crate::state::shared::DatabaseSlot;
 use crate::state::{last_writers, transaction};
 use crate::tracking::declare::concerned_tables::Concerned;
 use crate::{catalog, tracking, view};
@@ -21,7 +21,7 @@ use pgrx::PgMemoryContexts;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Moves this site's clock and its stored mark past `greatest`, before events with stamps up to that are stored.
-pub fn announce(database: &Database, greatest: Hlc) -> Result<()> {
+pub fn announce(database: &DatabaseSlot, greatest: Hlc) -> Result<()> {
     database.observe(greatest);
     database.begin_applying();
     if database.mark() < greatest {
@@ -33,7 +33,7 @@ pub fn announce(database: &Database, greatest: Hlc) -> Result<()> {
 /// Stores events with stamps up to `greatest`. If a constraint, an index or a trigger of a table refuses one, stores
 /// none and returns the error.
 pub fn attempt<'a>(
-    database: &Database,
+    database: &DatabaseSlot,
     local: &LocalState,
     greatest: Hlc,
     events: impl Iterator<Item = &'a Event>,
@@ -131,7 +131,7 @@ impl StoredLanes {
 
     /// Updates views and tracked tables with the stored events, and records the events in the transaction's state.
     /// `events` are all of them, if they are still in memory.
-    pub fn update_views(&self, database: &Database, local: &LocalState, events: Option<&[&Event]>) -> Result<()> {
+    pub fn update_views(&self, database: &DatabaseSlot, local: &LocalState, events: Option<&[&Event]>) -> Result<()> {
         let mut streams = BTreeMap::<StreamId, (Clock, Vec<_>)>::new();
         for (&(stream, site, lane), &(first, last)) in &self.0 {
             let (clock, lanes) = streams.entry(stream).or_default();

@@ -48,7 +48,7 @@ pub struct PeerStatusUpdate {
     /// True if that error is a refusal for lack of an earlier event, which may still arrive.
     pub is_gap: bool,
     /// True if the error persists until somebody changes the configuration. Not stored; see
-    /// [`crate::state::shared::Database::tell_refusal`].
+    /// [`crate::state::shared::DatabaseSlot::tell_refusal`].
     pub is_refused: bool,
     /// Events and bytes exchanged since the last update.
     pub events_sent: u64,

@@ -7,7 +7,7 @@
 
 use crate::catalog::{self, DueEvent, StreamTable};
 use crate::error::{Error, Result, state};
-use crate::forget::log::{Database, IDS_AT_ONCE};
+use crate::forget::log::{DatabaseLog, IDS_AT_ONCE};
 use crate::log::run;
 use crate::pg::attempt::{AttemptError, LockTimeout, attempt};
 use crate::pg::scan::{self, EventScan, Stored, Visibility};
@@ -92,7 +92,7 @@ pub fn carry_out(table: &StreamTable, tries_again: bool) -> Result<()> {
         for (named, _) in log.names(stream, &ids)? {
             ids.remove(&named);
         }
-        Database::put_off(stream, &unexplained(&log, stream, log.events_of_ids(stream, &ids)?)?, &why)?;
+        DatabaseLog::put_off(stream, &unexplained(&log, stream, log.events_of_ids(stream, &ids)?)?, &why)?;
     }
     Ok(())
 }
@@ -116,6 +116,6 @@ pub fn come_again(events: &[&Event]) -> Result<()> {
     Ok(())
 }
 
-fn lock(table: &StreamTable) -> Result<Option<Database>> {
-    Ok(attempt(LockTimeout::Short, || Database::for_changing(table.clone(), LockTimeout::Short))?.ok())
+fn lock(table: &StreamTable) -> Result<Option<DatabaseLog>> {
+    Ok(attempt(LockTimeout::Short, || DatabaseLog::for_changing(table.clone(), LockTimeout::Short))?.ok())
 }

@@ -8,7 +8,7 @@
 use crate::catalog::{self, ForeignKey, Values};
 use crate::error::Result;
 use crate::forget::lives::{Life, Lives, events_of_key};
-use crate::forget::log::Database;
+use crate::forget::log::DatabaseLog;
 use crate::tracking::partitions::placement;
 use crate::tracking::past::forget::{are_readable, first_text, property_at, texts_of, values_of_key};
 use crate::tracking::table::Tracked;
@@ -41,7 +41,7 @@ struct Claim {
 
 /// The claims to the values that some parents have had in the columns of a foreign key.
 pub struct Claims<'a> {
-    log: &'a Database,
+    log: &'a DatabaseLog,
     foreign_key: &'a ForeignKey,
     /// Claims by values, the earliest first.
     claims: BTreeMap<Vec<String>, Vec<Claim>>,
@@ -72,7 +72,7 @@ pub struct Referrers {
 impl<'a> Claims<'a> {
     /// Reads the claims. `table` describes the table of the parents, if it has a history.
     pub fn read(
-        log: &'a Database,
+        log: &'a DatabaseLog,
         foreign_key: &'a ForeignKey,
         table: Option<&Tracked>,
         parents: &[Parent],

@@ -3,7 +3,7 @@
 //! Must hold: without the events of one life, the other lives of the key are as they were.
 
 use crate::error::Result;
-use crate::forget::log::Database;
+use crate::forget::log::DatabaseLog;
 use crate::tracking::past::forget::{first_text, texts_of};
 use crate::tracking::table::Tracked;
 use gundb_core::fold::{REVERTED, is_reverted, revert_id};
@@ -58,13 +58,13 @@ impl Life {
 
 /// Reads the lives of keys in one stream.
 pub struct Lives<'a> {
-    log: &'a Database,
+    log: &'a DatabaseLog,
     stream: StreamId,
     contexts: BTreeMap<Epoch, Clock>,
 }
 
 impl<'a> Lives<'a> {
-    pub fn new(log: &'a Database, stream: StreamId) -> Lives<'a> {
+    pub fn new(log: &'a DatabaseLog, stream: StreamId) -> Lives<'a> {
         Lives { log, stream, contexts: BTreeMap::new() }
     }
 
@@ -157,7 +157,7 @@ impl<'a> Lives<'a> {
 }
 
 /// Returns the events of a key in total order, with carried rows as copies of their inserts.
-pub fn events_of_key(log: &Database, stream: StreamId, key: &str) -> Result<Vec<Event>> {
+pub fn events_of_key(log: &DatabaseLog, stream: StreamId, key: &str) -> Result<Vec<Event>> {
     let events = log.events_of_key(stream, key, usize::MAX)?.into_iter();
     let mut events = Vec::from_iter(events.filter(|event| !is_order(event)).map(Carried::as_insert));
     events.sort_by(Event::cmp_total);

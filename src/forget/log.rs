@@ -34,7 +34,7 @@ pub const IDS_AT_ONCE: usize = 10_000;
 /// Maximum failed attempts to tell the events that a table refuses from the others.
 const FAILURES_MAX: usize = 256;
 
-pub struct Database {
+pub struct DatabaseLog {
     site: SiteId,
     tables: BTreeMap<StreamId, StreamTable>,
     /// Time to wait for locks while changing; None for a reader, which uses the active snapshot.
@@ -57,28 +57,28 @@ impl From<ForgetError> for Failure {
     }
 }
 
-impl Database {
+impl DatabaseLog {
     /// Opens all streams for reading through the active snapshot.
-    pub fn for_reading() -> Result<Database> {
-        Database::of(catalog::streams()?)
+    pub fn for_reading() -> Result<DatabaseLog> {
+        DatabaseLog::of(catalog::streams()?)
     }
 
     /// Opens only the stream of definitions for reading, which costs the same among many streams.
-    pub fn of_definitions() -> Result<Database> {
-        Database::of(catalog::definitions_stream()?)
+    pub fn of_definitions() -> Result<DatabaseLog> {
+        DatabaseLog::of(catalog::definitions_stream()?)
     }
 
-    fn of(streams: impl IntoIterator<Item = StreamTable>) -> Result<Database> {
+    fn of(streams: impl IntoIterator<Item = StreamTable>) -> Result<DatabaseLog> {
         let site = catalog::site_if_any()?.unwrap_or(SiteId(Uuid::nil()));
         let tables = streams.into_iter().map(|table| (table.stream, table)).collect();
-        Ok(Database { site, tables, patience: None, refusal: None, links: OnceCell::new() })
+        Ok(DatabaseLog { site, tables, patience: None, refusal: None, links: OnceCell::new() })
     }
 
     /// Locks one stream for changing. Reads then show everything that has committed.
-    pub fn for_changing(stream: StreamTable, patience: LockTimeout) -> Result<Database> {
+    pub fn for_changing(stream: StreamTable, patience: LockTimeout) -> Result<DatabaseLog> {
         advisory::lock_contents(stream.table, pg_sys::ExclusiveLock)?;
         let tables = BTreeMap::from([(stream.stream, stream)]);
-        Ok(Database { site: run::site()?, tables, patience: Some(patience), refusal: None, links: OnceCell::new() })
+        Ok(DatabaseLog { site: run::site()?, tables, patience: Some(patience), refusal: None, links: OnceCell::new() })
     }
 
     pub fn table(&self, stream: StreamId) -> Option<&StreamTable> {
@@ -127,7 +127,7 @@ impl Database {
 }
 
 #[deny(clippy::missing_trait_methods)]
-impl Log for Database {
+impl Log for DatabaseLog {
     type Error = Failure;
 
     fn site(&self) -> SiteId {
@@ -152,7 +152,7 @@ impl Log for Database {
 
     fn events_of_key(&self, stream: StreamId, key: &str, count_max: usize) -> Result<Vec<Event>> {
         if stream == system_stream() && self.patience.is_some() && self.table(stream).is_none() {
-            return self.reading(|| Database::of_definitions()?.events_of_key(stream, key, count_max));
+            return self.reading(|| DatabaseLog::of_definitions()?.events_of_key(stream, key, count_max));
         }
         // Only among acknowledgements does it matter which events are left out.
         if let Some(table) = self.table(stream).filter(|_| stream == system_stream() && count_max < usize::MAX) {
@@ -191,7 +191,7 @@ impl Log for Database {
 }
 
 #[deny(clippy::missing_trait_methods)]
-impl RetainedLog for Database {
+impl RetainedLog for DatabaseLog {
     fn event_from(&self, &Dot { site, stream, lane, seq }: &Dot) -> Result<Option<Event>> {
         let at = |stream: &Stream| EventScan::Lane { index: stream.primary_key, site, lane, after: seq - 1 };
         Ok(self.scan(stream, 1, None, at)?.pop())
@@ -289,7 +289,7 @@ impl RetainedLog for Database {
 }
 
 #[deny(clippy::missing_trait_methods)]
-impl LogMut for Database {
+impl LogMut for DatabaseLog {
     fn append(&mut self, stream: StreamId, mut events: Vec<NewEvent>) -> Result<()> {
         let (&StreamTable { table, ref name, .. }, _) = self.locked(stream)?;
         // Content that is restored has to fit the present schema.
@@ -386,7 +386,7 @@ impl LogMut for Database {
             if group.len() > 1 && failures < FAILURES_MAX && why.sqlstate.as_bytes() != state::LOCK_NOT_AVAILABLE {
                 groups.extend(group.chunks(group.len().div_ceil(2)));
             } else {
-                Database::put_off(stream, &self.events_of_ids(stream, &ids)?, &why)?;
+                DatabaseLog::put_off(stream, &self.events_of_ids(stream, &ids)?, &why)?;
                 self.refusal.get_or_insert(why);
             }
         }

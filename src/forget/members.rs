@@ -1,7 +1,7 @@
 //! Acknowledgements, retired sites, and their effect as people see it: `gundb.forgotten` and two health checks.
 
 use crate::error::{Error, Result, state};
-use crate::forget::log::Database;
+use crate::forget::log::DatabaseLog;
 use crate::forget::referring;
 use crate::log::run;
 use crate::monitoring::{ensure_readable, finding_row, sees_all};
@@ -33,7 +33,7 @@ pub fn situation() -> Result<UpkeepInput> {
     Ok(UpkeepInput { now_ms, forget_after_ms, open_since_ms, ..UpkeepInput::default() })
 }
 
-pub fn read(log: &Database) -> Result<Members> {
+pub fn read(log: &DatabaseLog) -> Result<Members> {
     ensure_readable(&[
         "definition",
         "definer",
@@ -52,11 +52,11 @@ pub fn read(log: &Database) -> Result<Members> {
 
 /// Returns the events that a site held at its last acknowledgement.
 pub fn acknowledged_by(site: SiteId) -> Result<Clock> {
-    Ok(read(&Database::for_reading()?)?.acknowledged_by(site))
+    Ok(read(&DatabaseLog::for_reading()?)?.acknowledged_by(site))
 }
 
 /// Returns the requests as they stand now, with all that may still have their content.
-pub fn requests(log: &Database, members: &Members) -> Result<Vec<Request>> {
+pub fn requests(log: &DatabaseLog, members: &Members) -> Result<Vec<Request>> {
     ensure_readable(&["consumer_state", "peer", "transfer", "inbox", "staged"])?;
     // Monitoring must not wait for a tracked table that is locked.
     let _limited = short_lock_timeout();
@@ -103,7 +103,7 @@ pub fn acknowledge(statement: &Statement) -> Result<()> {
 sql_function! {
     /// `acknowledge()`
     fn gundb_acknowledge(call) {
-        let (writer, log) = (catalog::oldest_writer()?, Database::for_reading()?);
+        let (writer, log) = (catalog::oldest_writer()?, DatabaseLog::for_reading()?);
         let members = read(&log)?;
         if let Some((_, pid)) = writer.filter(|(since_ms, _)| *since_ms <= members.acknowledged_ms()) {
             let message = format!("cannot acknowledge while the transaction of process {pid} is open");
@@ -117,7 +117,7 @@ sql_function! {
     /// `forgotten_rows()`
     fn gundb_forgotten_rows(call) {
         ensure_readable(&["forget_order", "own_run"])?;
-        let (rows, log, sees_all) = (call.rows(), Database::for_reading()?, sees_all()?);
+        let (rows, log, sees_all) = (call.rows(), DatabaseLog::for_reading()?, sees_all()?);
         if log.records()?.is_empty() {
             return Ok(rows.done());
         }
@@ -160,7 +160,7 @@ sql_function! {
     /// `forget_parts()`
     fn gundb_forget_parts(call) {
         ensure_readable(&["forget_order", "own_run"])?;
-        let (rows, log, sees_all) = (call.rows(), Database::for_reading()?, sees_all()?);
+        let (rows, log, sees_all) = (call.rows(), DatabaseLog::for_reading()?, sees_all()?);
         for Request { first, .. } in gundb_core::forget::requests(log.records()?) {
             // Any site can claim that its order came with another one.
             let with = first.with.filter(|_| first.is_trusted);
@@ -177,7 +177,7 @@ sql_function! {
 sql_function! {
     /// `forget_receipt(id)`
     fn gundb_forget_receipt(call) {
-        let (id, log) = (Uuid::from_bytes(call.required(call.uuid(0), "id")?), Database::for_reading()?);
+        let (id, log) = (Uuid::from_bytes(call.required(call.uuid(0), "id")?), DatabaseLog::for_reading()?);
         let members = read(&log)?;
         let mut requests = requests(&log, &members)?;
         requests.retain(|request| request.belongs_to(id));
@@ -214,9 +214,9 @@ sql_function! {
     }
 }
 
-fn open_for_check() -> Result<Database> {
+fn open_for_check() -> Result<DatabaseLog> {
     ensure_readable(&["forget_order", "own_run"])?;
-    Database::for_reading()
+    DatabaseLog::for_reading()
 }
 
 /// Runs the health check `history`.

@@ -3,7 +3,7 @@
 use crate::catalog::{self, StreamTable};
 use crate::error::Result;
 use crate::forget::lives::{Life, Lives};
-use crate::forget::log::Database;
+use crate::forget::log::DatabaseLog;
 use crate::tracking::past::forget::{texts_of, tracked_by};
 use crate::tracking::table::part::own_stream;
 use crate::tracking::table::{Part, Tracked};
@@ -28,7 +28,11 @@ pub struct FormerPlace {
 }
 
 /// Follows the rows with the keys at these places back through their moves between scopes.
-pub fn former_places(log: &Database, tracked: &Tracked, places: &[(StreamTable, String)]) -> Result<Vec<FormerPlace>> {
+pub fn former_places(
+    log: &DatabaseLog,
+    tracked: &Tracked,
+    places: &[(StreamTable, String)],
+) -> Result<Vec<FormerPlace>> {
     let (mut found, mut met, mut ids) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
     for (stream, key) in places.iter().filter(|_| tracked.is_divided()) {
         let mut reader = Lives::new(log, stream.stream);
@@ -66,7 +70,7 @@ pub fn former_places(log: &Database, tracked: &Tracked, places: &[(StreamTable, 
 }
 
 /// Returns the events of a table's scopes that are paired with those of these ids, and are not forgotten.
-fn other_halves(log: &Database, tracked: &Tracked, ids: &BTreeSet<Uuid>) -> Result<Vec<(StreamTable, Event)>> {
+fn other_halves(log: &DatabaseLog, tracked: &Tracked, ids: &BTreeSet<Uuid>) -> Result<Vec<(StreamTable, Event)>> {
     let (others, mut found) = (ids.iter().map(other_half).collect(), Vec::new());
     for part in tracked.with_part(Part::Whole).parts()? {
         let Some(stream) = log.table(StreamId::of_name(part.stream_name())) else { continue };
@@ -83,7 +87,7 @@ fn is_paired(event: &Event) -> bool {
     texts_of(&event.meta).contains_key(PAIRED)
 }
 
-fn orders_for(log: &Database, stream: StreamId, key: &str) -> Result<Vec<Record>> {
+fn orders_for(log: &DatabaseLog, stream: StreamId, key: &str) -> Result<Vec<Record>> {
     let mut all = log.records()?;
     all.retain(|order| order.dot.stream == stream && order.key.as_deref() == Some(key));
     Ok(all)
@@ -91,7 +95,7 @@ fn orders_for(log: &Database, stream: StreamId, key: &str) -> Result<Vec<Record>
 
 /// Returns true if an order for a scope's key can be meant for that scope alone: its row has gone on to another scope,
 /// or an earlier order was so meant.
-pub fn is_past(log: &Database, scope: &str, key: &str) -> Result<bool> {
+pub fn is_past(log: &DatabaseLog, scope: &str, key: &str) -> Result<bool> {
     let stream = StreamId::of_name(scope);
     let Some(part) = tracked_by(own_stream(scope, key)?)?.and_then(|table| table.part_in(scope)) else {
         return Ok(false);
@@ -138,7 +142,7 @@ fn is_limited(part: &Tracked, orders: &[Record]) -> Result<bool> {
 
 /// Returns the streams of the table's other parts in which a forgotten row has events, or None if its orders are
 /// limited to their scope.
-pub fn elsewhere(log: &Database, part: &Tracked, key: &str) -> Result<Option<BTreeSet<String>>> {
+pub fn elsewhere(log: &DatabaseLog, part: &Tracked, key: &str) -> Result<Option<BTreeSet<String>>> {
     let (whole, mut found) = (part.with_part(Part::Whole), BTreeSet::new());
     if !whole.is_divided() {
         return Ok(Some(found));

@@ -6,7 +6,7 @@ use crate::catalog::{self, ForeignKey, StreamTable, Values};
 use crate::error::{Error, Failure, Result, state};
 use crate::forget::claims::{Claims, FormerChild, Parent, Referrers};
 use crate::forget::lives::{Lives, events_of_key};
-use crate::forget::log::Database;
+use crate::forget::log::DatabaseLog;
 use crate::forget::moved::{are_of_one_scope, former_places, is_past};
 use crate::tracking;
 use crate::tracking::past::forget::{key_of, property_at, tracked_by, values_of_key};
@@ -88,11 +88,11 @@ impl Reach {
         if let Some([scope]) = names.as_deref()
             && let Some((own, bare)) = key.split_once('/')
             && catalog::scoped_in(scope)?.iter().any(|table| table == own)
-            && is_past(&Database::for_reading()?, scope, key)?
+            && is_past(&DatabaseLog::for_reading()?, scope, key)?
         {
             return Reach::in_scope(bare, own, scope);
         }
-        let (log, _settings) = (Database::for_reading()?, Settings::pin());
+        let (log, _settings) = (DatabaseLog::for_reading()?, Settings::pin());
         let (mut reach, mut roots) = (Reach::default(), Vec::new());
         let is_chosen = names.is_some();
         let (streams, scoped) = (streams(names)?, catalog::defined_keys(catalog::TABLE_SCOPED)?);
@@ -165,7 +165,7 @@ impl Reach {
     }
 
     /// Adds a row of a table that is tracked, or was, and all that refers to it.
-    fn walk(&mut self, log: &Database, root: &Tracked, key: &str) -> Result<()> {
+    fn walk(&mut self, log: &DatabaseLog, root: &Tracked, key: &str) -> Result<()> {
         let (label, columns) = (catalog::rows_label(root.table)?, catalog::naming_columns(root.table)?);
         let key = &root.with_prefix(key.to_owned());
         let of_key = values_of_key(root, key)?;
@@ -190,7 +190,7 @@ impl Reach {
     }
 
     /// Adds the rows that refer to some parents by a foreign key. Returns those that are new, and that go.
-    fn add_children(&mut self, log: &Database, foreign_key: &ForeignKey, claims: &Claims) -> Result<Vec<Parent>> {
+    fn add_children(&mut self, log: &DatabaseLog, foreign_key: &ForeignKey, claims: &Claims) -> Result<Vec<Parent>> {
         let (table, name, (parents, _)) = (foreign_key.child, Some(foreign_key.name.as_str()), claims.present());
         let Some(child) = untracked_tables::with_history(table)?.filter(|_| !foreign_key.unlinks()) else {
             return self.add_untracked(foreign_key, &parents, name);
@@ -261,7 +261,7 @@ impl Reach {
     /// None if the key was found before.
     fn add_row(
         &mut self,
-        log: &Database,
+        log: &DatabaseLog,
         tracked: &Tracked,
         key: &str,
         row: Option<Values>,
@@ -307,7 +307,7 @@ impl Reach {
     /// Adds rows that a history has. Returns those that are new.
     fn add_former_child(
         &mut self,
-        log: &Database,
+        log: &DatabaseLog,
         tracked: &Tracked,
         FormerChild { part, lives, owns_key, has_others }: FormerChild,
         foreign_key: Option<&str>,
@@ -340,14 +340,14 @@ impl Reach {
     }
 
     /// Adds a key of a stream, unless it was found before.
-    fn add_key(&mut self, log: &Database, stream: &StreamTable, key: &str) -> Result<()> {
+    fn add_key(&mut self, log: &DatabaseLog, stream: &StreamTable, key: &str) -> Result<()> {
         let is_new = self.found.insert((stream.table.to_u32(), key.to_owned()));
         if is_new { self.add_order(log, stream, stream.table, key, None) } else { Ok(()) }
     }
 
     fn add_order(
         &mut self,
-        log: &Database,
+        log: &DatabaseLog,
         stream: &StreamTable,
         table: Oid,
         key: &str,
@@ -483,7 +483,7 @@ pub fn warn_of_dropped_past(tracked: &Tracked, places: &[(StreamTable, String)])
 
 /// Returns the streams that need an order for a row, each with the key that it has there. Of a table with scopes, these
 /// are only those that know the key, since an order tells it.
-pub fn places_of(log: &Database, tracked: &Tracked, key: &str) -> Result<Vec<(StreamTable, String)>> {
+pub fn places_of(log: &DatabaseLog, tracked: &Tracked, key: &str) -> Result<Vec<(StreamTable, String)>> {
     if !tracked.is_divided() {
         return Ok(vec![(stream_table(&tracked.stream)?, key.to_owned())]);
     }
@@ -523,7 +523,7 @@ fn streams(names: Option<Vec<String>>) -> Result<Vec<StreamTable>> {
 }
 
 /// Returns true if the row of one of these tables leads to the rows with the same key in all the others.
-fn has_one_source(log: &Database, tables: &[&Tracked], key: &str) -> Result<bool> {
+fn has_one_source(log: &DatabaseLog, tables: &[&Tracked], key: &str) -> Result<bool> {
     for source in tables {
         let mut reach = Reach::default();
         reach.walk(log, source, key)?;
@@ -535,7 +535,7 @@ fn has_one_source(log: &Database, tables: &[&Tracked], key: &str) -> Result<bool
 }
 
 /// Returns true if a stream has events of a key, or has dropped some that a keeper or a kept view may still have.
-fn has_had(log: &Database, stream: &StreamTable, key: &str) -> Result<bool> {
+fn has_had(log: &DatabaseLog, stream: &StreamTable, key: &str) -> Result<bool> {
     if !log.events_of_key(stream.stream, key, 1)?.is_empty() {
         return Ok(true);
     }

@@ -6,7 +6,7 @@
 use crate::catalog::{self, ForeignKey, StreamTable};
 use crate::error::Result;
 use crate::forget::claims::{Claims, Parent};
-use crate::forget::log::Database;
+use crate::forget::log::DatabaseLog;
 use crate::forget::moved::{self, are_of_one_scope};
 use crate::forget::reach::{Reparented, declared_references_to, references_to};
 use crate::pg::attempt::{LockTimeout, attempt};
@@ -26,7 +26,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub type Tables = BTreeMap<String, BTreeSet<String>>;
 
 /// Gives the requests of a stream the tables that hold them up.
-pub fn add_obstacles(log: &Database, stream: &StreamTable, requests: &mut [Request]) -> Result<()> {
+pub fn add_obstacles(log: &DatabaseLog, stream: &StreamTable, requests: &mut [Request]) -> Result<()> {
     let of_stream = || requests.iter().filter(|request| request.first.dot.stream == stream.stream);
     let (mut keys, mut unrestored) = (BTreeSet::new(), BTreeSet::new());
     for Request { first, .. } in of_stream() {
@@ -53,7 +53,7 @@ pub fn add_obstacles(log: &Database, stream: &StreamTable, requests: &mut [Reque
 }
 
 /// Deletes the noted values of rows whose content is destroyed, unless other rows refer to them. The stream is locked.
-pub fn drop_notes(log: &Database, stream: &StreamTable) -> Result<()> {
+pub fn drop_notes(log: &DatabaseLog, stream: &StreamTable) -> Result<()> {
     let mut notes = log.reading(|| catalog::noted_references(stream.stream))?;
     if notes.is_empty() {
         return Ok(());
@@ -98,7 +98,7 @@ fn search_table(
     own_keys: &BTreeSet<String>,
 ) -> Result<(Tables, Reparented)> {
     // The caller's log may be open for one stream only, and would show the histories of other tables as empty.
-    let log = &Database::for_reading()?;
+    let log = &DatabaseLog::for_reading()?;
     let (_settings, mut tables, mut reparented) = (Settings::pin(), Tables::new(), Reparented::new());
     if let Some(tracked) = spi::as_owner(|| tracked_by(stream))? {
         let part = tracked.part_in(ordered).unwrap_or_else(|| tracked.with_part(Part::Own));
@@ -151,7 +151,7 @@ fn add_detached(stream: &str, is_scope: bool, keys: &BTreeSet<String>, tables: &
 
 /// Adds the tables whose rows refer by the option `references`. The site of an order and the hub look for those,
 /// unless their owner has accepted them.
-fn add_declared(log: &Database, table: &Tracked, keys: &BTreeSet<String>, tables: &mut Tables) -> Result<()> {
+fn add_declared(log: &DatabaseLog, table: &Tracked, keys: &BTreeSet<String>, tables: &mut Tables) -> Result<()> {
     let references = if keys.is_empty() { Vec::new() } else { declared_references_to(table.table)? };
     if references.is_empty() {
         return Ok(());
@@ -172,7 +172,7 @@ fn add_declared(log: &Database, table: &Tracked, keys: &BTreeSet<String>, tables
 
 /// Adds the tables whose rows refer by foreign keys. With a `scope`, only their events in that one count.
 fn add_children(
-    log: &Database,
+    log: &DatabaseLog,
     table: &Tracked,
     keys: &BTreeSet<String>,
     scope: Option<&str>,
@@ -216,7 +216,7 @@ fn add(
 
 /// Returns the indexes of the forgotten parents to which rows refer, or did when they were deleted.
 fn referred(
-    log: &Database,
+    log: &DatabaseLog,
     foreign_key: &ForeignKey,
     table: &Tracked,
     parents: &[Parent],

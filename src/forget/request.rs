@@ -3,7 +3,7 @@
 use crate::catalog::{self, StreamTable};
 use crate::error::{Error, Result, state};
 use crate::forget::lives::Lives;
-use crate::forget::log::Database;
+use crate::forget::log::DatabaseLog;
 use crate::forget::moved::{self, former_places};
 use crate::forget::reach::{
     Reparented, in_no_scope, places_of, stream_table, table_of_stream, warn_of_dropped_past, warn_of_namesakes,
@@ -31,7 +31,7 @@ const KEYS_NAMED: usize = 20;
 /// A stream that is locked for the orders of one call.
 pub struct Giver {
     table: StreamTable,
-    log: Database,
+    log: DatabaseLog,
     orders: Orders,
 }
 
@@ -159,7 +159,7 @@ sql_function! {
         {
             tracking::declare::refusal::refuse_stranger(table.table)?;
             tracking::capture::trigger::write_all()?;
-            if spi::with_latest_snapshot(|| moved::is_past(&Database::for_reading()?, &table.name, key))? {
+            if spi::with_latest_snapshot(|| moved::is_past(&DatabaseLog::for_reading()?, &table.name, key))? {
                 moved::limit(first)?;
             }
         }
@@ -215,7 +215,7 @@ sql_function! {
 
 /// Returns the own streams of the tables in whose scopes an id has orders. Their events would bring a row back twice.
 fn old_streams_of(call: Call) -> Result<Vec<String>> {
-    let (id, all) = (Uuid::from_bytes(call.required(call.uuid(0), "id")?), Database::for_reading()?);
+    let (id, all) = (Uuid::from_bytes(call.required(call.uuid(0), "id")?), DatabaseLog::for_reading()?);
     let requests = spi::with_latest_snapshot(|| forget::requests_of(&all, id))?;
     let streams = BTreeSet::from_iter(requests.iter().filter_map(|it| Some(&all.table(it.first.dot.stream)?.name)));
     Ok(streams.into_iter().map(|name| catalog::scoped_in(name)).collect::<Result<Vec<_>>>()?.concat())
@@ -231,14 +231,14 @@ fn in_scopes(table: StreamTable, target: Target) -> Result<Vec<(StreamTable, Tar
     tracking::declare::refusal::refuse_stranger(table.table)?;
     tracking::capture::trigger::write_all()?;
     let places = spi::with_latest_snapshot(|| {
-        places_of(&Database::for_reading()?, &tracked, &tracked.with_prefix(key.clone()))
+        places_of(&DatabaseLog::for_reading()?, &tracked, &tracked.with_prefix(key.clone()))
     })?;
     warn_of_dropped_past(&tracked, &places)?;
     if places.is_empty() {
         return Err(in_no_scope(&tracked, key));
     }
     warn_of_namesakes(&tracked, key, places.len())?;
-    let former = spi::with_latest_snapshot(|| former_places(&Database::for_reading()?, &tracked, &places))?;
+    let former = spi::with_latest_snapshot(|| former_places(&DatabaseLog::for_reading()?, &tracked, &places))?;
     let former = former.into_iter().map(|place| Ok((place.stream, place.target)));
     former.chain(places.into_iter().map(|(stream, key)| Ok((stream, Target::of(Some(&key), Vec::new())?)))).collect()
 }
@@ -248,7 +248,7 @@ fn is_history(stream: &str) -> Result<bool> {
 }
 
 /// Returns the key of an earlier row that a request has forgotten by ids, if another row has that key now.
-fn taken_key(log: &Database, table: &StreamTable, request: &Request) -> Result<Option<String>> {
+fn taken_key(log: &DatabaseLog, table: &StreamTable, request: &Request) -> Result<Option<String>> {
     if request.first.key.is_some() || request.first.recalled_by.is_some() || !is_history(&table.name)? {
         return Ok(None);
     }
@@ -277,8 +277,8 @@ fn decide(call: Call, decision: Decision) -> Result<Datum> {
 }
 
 /// Acts on the requests that the id in the first argument stands for, with their streams locked.
-fn each_request(call: Call, mut act: impl FnMut(&mut Database, &StreamTable, &Request) -> Result<()>) -> Result<()> {
-    let (id, all) = (Uuid::from_bytes(call.required(call.uuid(0), "id")?), Database::for_reading()?);
+fn each_request(call: Call, mut act: impl FnMut(&mut DatabaseLog, &StreamTable, &Request) -> Result<()>) -> Result<()> {
+    let (id, all) = (Uuid::from_bytes(call.required(call.uuid(0), "id")?), DatabaseLog::for_reading()?);
     let found = spi::with_latest_snapshot(|| forget::requests_of(&all, id))?;
     let streams: BTreeSet<_> = found.iter().map(|request| request.first.dot.stream).collect();
     for table in streams.into_iter().filter_map(|stream| all.table(stream)) {
@@ -290,7 +290,7 @@ fn each_request(call: Call, mut act: impl FnMut(&mut Database, &StreamTable, &Re
     Ok(())
 }
 
-fn open(stream: &StreamTable) -> Result<Database> {
+fn open(stream: &StreamTable) -> Result<DatabaseLog> {
     tracking::declare::refusal::refuse_stranger(stream.table)?;
     if view::is_behind(stream.table)? {
         let message = format!("cannot change stream \"{}\" while a statement is appending to it", stream.name);
@@ -299,6 +299,6 @@ fn open(stream: &StreamTable) -> Result<Database> {
             .into());
     }
     tracking::capture::trigger::write_all()?;
-    let log = Database::for_changing(stream.clone(), LockTimeout::Session)?;
+    let log = DatabaseLog::for_changing(stream.clone(), LockTimeout::Session)?;
     catalog::lock(stream.table, pg_sys::RowExclusiveLock).map(|()| log)
 }

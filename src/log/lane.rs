@@ -5,7 +5,7 @@
 use crate::error::{Error, Result, state};
 use crate::pg::advisory;
 use crate::pg::scan::{Scan, Visibility};
-use crate::state::shared::Database;
+use crate::state::shared::DatabaseSlot;
 use crate::state::stream::{self, Stream};
 use crate::state::transaction::{self, HeldLane};
 use crate::state::{lane_heads, last_writers};
@@ -29,7 +29,7 @@ thread_local! {
 pub unsafe fn hold(
     relation: pg_sys::Relation,
     stream: &Stream,
-    database: &Database,
+    database: &DatabaseSlot,
     site: &SiteId,
     run: Run,
 ) -> Result<HeldLane> {
@@ -52,7 +52,7 @@ pub unsafe fn hold(
     Ok(held)
 }
 
-fn take(stream: &Stream, database: &Database, run: Run) -> Result<Lane> {
+fn take(stream: &Stream, database: &DatabaseSlot, run: Run) -> Result<Lane> {
     let floor = database.lane_floor();
     let preferred = PREFERRED.with_borrow(|p| p.get(&stream.table.to_u32()).copied()).filter(|&number| number >= floor);
     for number in preferred.into_iter().chain((floor..LANES_MAX).filter(|&number| Some(number) != preferred)) {

@@ -8,7 +8,7 @@ use crate::catalog::{self, StreamTable};
 use crate::error::{Error, Result, state};
 use crate::log::parking::Parking;
 use crate::log::query::{Query, at};
-use crate::log::skip::{Fate, Outcome};
+use crate::log::skip::{Fate, SkippedEvents};
 use crate::log::transactions::{Fetched, Transaction, Transactions, reached};
 use crate::log::{copies, heads, upcast};
 use crate::pg::call::ret;
@@ -86,7 +86,7 @@ pub fn page(query: &Query, emit: impl FnMut(&Found) -> Result<()>) -> Result<Pag
 fn read_page(query: &Query, emit: impl FnMut(&Found) -> Result<()>) -> Result<PageEnd> {
     let names = query.streams.iter().map(|stream| ret::text(&stream.name)).collect();
     let upcasts = query.streams.iter().map(|of| stream::upcasts(of.table, &of.name)).collect::<Result<_>>()?;
-    let (clock, outcome) = (EncodedClock::new(query.after.clone()), Outcome::default());
+    let (clock, outcome) = (EncodedClock::new(query.after.clone()), SkippedEvents::default());
     let (next, parking) = (VarlenaBuffer::default(), Parking::of(query));
     let mut page = Page { query, names, upcasts, clock, next, given: 0, outcome, parking, emit };
     let stop = spi::connect_as_caller(|spi| {
@@ -131,7 +131,7 @@ struct Page<'a, F> {
     next: VarlenaBuffer,
     /// Number of rows emitted.
     given: usize,
-    outcome: Outcome,
+    outcome: SkippedEvents,
     parking: Option<Parking<'a>>,
     emit: F,
 }

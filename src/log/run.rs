@@ -10,7 +10,7 @@ use crate::pg::datum::MICROSECONDS_1970_TO_2000;
 use crate::pg::scan::Visibility;
 use crate::pg::{advisory, random};
 use crate::state::change_log::{self, Change};
-use crate::state::shared::{self, Database, NoStamp, Running, Stamp, database};
+use crate::state::shared::{self, DatabaseSlot, NoStamp, Running, Stamp, database};
 use crate::state::writers::Target;
 use crate::state::{place, transaction};
 use gundb_core::{Clock, Dot, Epoch, Hlc, Run, SiteId};
@@ -33,7 +33,7 @@ pub fn now_ms() -> u64 {
 }
 
 /// Opens the run if it is not open, and makes sure that this transaction or an earlier one has recorded it.
-pub fn open() -> Result<(&'static Database, Running)> {
+pub fn open() -> Result<(&'static DatabaseSlot, Running)> {
     let database = database()?;
     let mut running = database.running();
     if running.run == 0 || running.extension != catalog::extension()?.oid.to_u32() {
@@ -49,7 +49,7 @@ pub fn open() -> Result<(&'static Database, Running)> {
 }
 
 /// Writes the run's record and its epoch 0. Others may be writing a copy.
-fn record(database: &Database, running: &Running) -> Result<()> {
+fn record(database: &DatabaseSlot, running: &Running) -> Result<()> {
     loop {
         // Only earlier runs and other sites count: the site's own run is ordered by stamps. The heads are read as of
         // now, which takes no predicate locks; what earlier runs left does not change.
@@ -80,7 +80,7 @@ fn record(database: &Database, running: &Running) -> Result<()> {
     }
 }
 
-fn draw(database: &Database) -> Result<()> {
+fn draw(database: &DatabaseSlot) -> Result<()> {
     // SAFETY: reads a flag.
     if unsafe { pg_sys::RecoveryInProgress() } {
         return Err(Error::new(state::READ_ONLY, "cannot append or exchange events during recovery").into());
@@ -134,7 +134,7 @@ pub fn random_site() -> Result<[u8; 16]> {
 }
 
 /// Returns the next stamp. If the clock has reached the stored mark, the mark is moved ahead first.
-pub fn stamp(database: &Database, now_ms: u64, target: Option<Target>) -> Result<Stamp> {
+pub fn stamp(database: &DatabaseSlot, now_ms: u64, target: Option<Target>) -> Result<Stamp> {
     let mut unseen = None;
     loop {
         match database.stamp(now_ms, unseen, target) {
@@ -152,7 +152,7 @@ pub fn stamp(database: &Database, now_ms: u64, target: Option<Target>) -> Result
 
 /// Publishes an epoch if its transaction has committed. Returns whether it has. The active snapshot would not do: it
 /// may be older than what the statement has read as of now, such as the events that `depends_on` names.
-fn publish_if_seen(database: &Database, number: u64) -> Result<bool> {
+fn publish_if_seen(database: &DatabaseSlot, number: u64) -> Result<bool> {
     let running = database.running();
     let (site, run) = (SiteId(Uuid::from_bytes(running.site)), Run::new(running.run));
     let run = run.ok_or_else(|| internal("a run was opened without a number"))?;
@@ -164,7 +164,7 @@ fn publish_if_seen(database: &Database, number: u64) -> Result<bool> {
 }
 
 /// Stores a mark some seconds past `reached`. `greatest` in the statement makes concurrent moves harmless.
-pub fn move_mark(database: &Database, reached: Hlc) -> Result<()> {
+pub fn move_mark(database: &DatabaseSlot, reached: Hlc) -> Result<()> {
     let ahead = Hlc::new((reached.millis() + MARK_AHEAD_MS).min(Hlc::MAX.millis()), 0).ok_or_else(end_of_time)?;
     catalog::store_mark(ahead.max(reached))?;
     database.set_mark(ahead.max(reached));

@@ -152,12 +152,12 @@ fn with_reverts<T: Default>(
 
 /// Events that a page skipped or brought back, each with its stream.
 #[derive(Default)]
-pub struct Outcome {
+pub struct SkippedEvents {
     skipped: BTreeSet<(String, Uuid)>,
     brought_back: BTreeSet<(String, Uuid)>,
 }
 
-impl Outcome {
+impl SkippedEvents {
     pub fn skip(&mut self, stream: &str, id: Uuid) {
         self.skipped.insert((stream.to_owned(), id));
     }

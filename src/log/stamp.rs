@@ -21,7 +21,7 @@ use crate::pg::scan::{Stored, column};
 use crate::pg::{random, wal};
 use crate::state::appending::is_appending;
 use crate::state::change_log::{self, Change};
-use crate::state::shared::Database;
+use crate::state::shared::DatabaseSlot;
 use crate::state::stream::{self, Stream};
 use crate::state::transaction::{self, HeldLane, Stamped};
 use crate::state::writers::Target;
@@ -308,7 +308,7 @@ pub unsafe fn stamp_row(
 
 /// The writer of an event: this site in its present run, and the time.
 pub struct Writer {
-    pub database: &'static Database,
+    pub database: &'static DatabaseSlot,
     pub site: SiteId,
     pub run: Run,
     pub now_ms: u64,

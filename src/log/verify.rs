@@ -2,7 +2,7 @@
 
 use crate::catalog::{self, StreamTable, may_read};
 use crate::error::{Result, internal};
-use crate::forget::log::Database;
+use crate::forget::log::DatabaseLog;
 use crate::log::{heads, read, stamp};
 use crate::pg::call::ret;
 use crate::pg::scan::Visibility;
@@ -125,7 +125,7 @@ fn lane_problem(spi: &Spi, table: &StreamTable, site: &SiteId, lane: Lane, head:
         }
         // The chain says nothing about the part that is left; the orders do.
         if !shortened.is_empty() && catalog::forgets()? {
-            let log = Database::for_reading()?;
+            let log = DatabaseLog::for_reading()?;
             let wrong = unexplained(&log, table.stream, log.events_of_ids(table.stream, &shortened)?)?;
             let here = wrong.iter().map(|event| event.dot).filter(|dot| (dot.site, dot.lane) == (*site, lane));
             if let Some(dot) = here.min() {

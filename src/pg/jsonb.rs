@@ -7,7 +7,7 @@
 //! to 18). A malformed value gives [`JsonbError::Malformed`], never a panic.
 
 use gundb_core::json::{Json, Limits, Printer, TooLarge};
-use gundb_core::view::{Document, Step};
+use gundb_core::view::{Document, PathSegment};
 use std::borrow::Cow;
 
 /// Maximum depth of nesting. It leaves ample stack.
@@ -58,12 +58,12 @@ pub struct Binary<'a>(pub &'a [u8]);
 
 impl Document for Binary<'_> {
     /// Returns None if the value is damaged; `verify` finds the damage.
-    fn at(&self, steps: &[Step]) -> Option<Cow<'_, Json>> {
+    fn at(&self, steps: &[PathSegment]) -> Option<Cow<'_, Json>> {
         let (kind, value) = self.follow(steps)?;
         leaf(kind, value).map(Cow::Owned)
     }
 
-    fn find_name(&self, steps: &[Step], is_wanted: &dyn Fn(&str) -> bool) -> Option<String> {
+    fn find_name(&self, steps: &[PathSegment], is_wanted: &dyn Fn(&str) -> bool) -> Option<String> {
         let (_, object) = self.follow(steps).filter(|(kind, _)| *kind == IS_CONTAINER)?;
         members_where(object, is_wanted)?.into_iter().next().map(|(name, _)| name)
     }
@@ -75,7 +75,7 @@ impl Document for Binary<'_> {
 
 impl Binary<'_> {
     /// Returns the kind and the bytes of the value at the end of these steps.
-    fn follow(&self, steps: &[Step]) -> Option<(u32, &[u8])> {
+    fn follow(&self, steps: &[PathSegment]) -> Option<(u32, &[u8])> {
         let mut kind = IS_CONTAINER;
         let mut value = self.0;
         if word(value, 0).ok()? & SCALAR != 0 {
@@ -86,8 +86,8 @@ impl Binary<'_> {
                 return None;
             }
             (kind, value) = match step {
-                Step::Name(name) => member(value, name)?,
-                Step::Index(index) => element(value, *index as usize)?,
+                PathSegment::Name(name) => member(value, name)?,
+                PathSegment::Index(index) => element(value, *index as usize)?,
             };
         }
         Some((kind, value))

@@ -10,7 +10,7 @@
 //! | `roles_in_ddl`, `catalog_changes` | the roles that a statement names; whether the catalog may have changed |
 //! | `partition`, `routing`, `condition` | trees of partitions; the partition of a row; tests of rows |
 //! | `head_hints` | where a scan first looks for the head of a lane |
-//! | `lesser_code` | functions that gundb must not call as a superuser |
+//! | `untrusted_functions` | functions that gundb must not call as a superuser |
 //! | `sequence`, `planner` | setting sequences; the substitute for `setval` in plans |
 //! | `subtransaction`, `attempt` | work that can be rolled back; work that may fail |
 //! | `aggregate`, `generated` | states of aggregates; generated columns |
@@ -42,7 +42,6 @@ pub mod index;
 pub mod jsonb;
 pub mod jsonb_builder;
 mod kept_plans;
-pub mod lesser_code;
 pub mod limit;
 pub mod memcheck;
 pub mod parser;
@@ -63,6 +62,7 @@ pub mod standby;
 pub mod strong_locks;
 pub mod subtransaction;
 pub mod time_zone;
+pub mod untrusted_functions;
 pub mod wal;
 pub mod written;
 pub mod yielding;

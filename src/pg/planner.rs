@@ -3,13 +3,13 @@
 //! PostgreSQL has no hook for sequences. The planner gets a copy of the query, so nothing that is stored or dumped
 //! names the substitute, and a plan that calls it is made again when it is dropped.
 //!
-//! The hook also refuses [functions of lesser roles](lesser_code) in the statements of the program `gundb`.
+//! The hook also refuses [functions of lesser roles](untrusted_functions) in the statements of the program `gundb`.
 //!
 //! The hook calls the next one without a Rust guard in between, so that errors keep all their fields.
 //!
 //! Unsafe: the hook, query trees, catalog caches.
 
-use crate::pg::{boundary, kept_plans, lesser_code};
+use crate::pg::{boundary, kept_plans, untrusted_functions};
 use core::ffi::{c_char, c_int, c_void};
 use pgrx::pg_sys::{self, Datum, Node, NodeTag, Oid, ParamListInfo, PlannedStmt, Query};
 
@@ -57,7 +57,7 @@ unsafe extern "C-unwind" fn plan(
 ) -> *mut PlannedStmt {
     // SAFETY: the planner may change its query; an error unwinds frames that have nothing to drop.
     unsafe {
-        if text == pg_sys::debug_query_string && lesser_code::is_of_program() {
+        if text == pg_sys::debug_query_string && untrusted_functions::is_of_program() {
             show_functions(query.cast(), core::ptr::null_mut());
         }
         let mut calls_setval = false;
@@ -81,7 +81,7 @@ unsafe extern "C-unwind" fn plan(
 unsafe extern "C-unwind" fn show_functions(node: *mut Node, context: *mut c_void) -> bool {
     unsafe extern "C-unwind" fn show(function: Oid, _: *mut c_void) -> bool {
         // SAFETY: an error unwinds frames that have nothing to drop.
-        unsafe { lesser_code::before_call(function) };
+        unsafe { untrusted_functions::before_call(function) };
         false
     }
     // SAFETY: each node is read as what its tag says.

@@ -4,7 +4,7 @@ use crate::apply::Delivery;
 use crate::catalog::{self, BufferKey, BufferedBundle};
 use crate::error::{Result, internal};
 use crate::replication::incoming;
-use crate::replication::store::Database;
+use crate::replication::store::DatabaseStore;
 use gundb_core::apply::Verdict;
 use gundb_core::bundle::{Part, WireLimits, decode_bundle};
 use gundb_core::sync::message::Accept;
@@ -32,7 +32,7 @@ fn key(id: &BundleId) -> BufferKey {
 }
 
 #[deny(clippy::missing_trait_methods)]
-impl BundleBuffer for Database {
+impl BundleBuffer for DatabaseStore {
     fn waiting(&self) -> Result<Clock> {
         crate::apply::waiting_clock()
     }

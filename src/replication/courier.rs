@@ -7,7 +7,7 @@ use crate::error::{Error, Result, state};
 use crate::pg::call::{Call, RowSet, ret};
 use crate::pg::{advisory, boundary, datum, rewrite};
 use crate::replication::session::{failure, malformed};
-use crate::replication::store::{Database, is_read_only, repeat_first_name};
+use crate::replication::store::{DatabaseStore, is_read_only, repeat_first_name};
 use crate::replication::{buffer, incoming, keyring, peer};
 use crate::sql_function;
 use crate::state::transaction;
@@ -46,7 +46,7 @@ pub fn export(call: Call, first: usize) -> Result<Export> {
     if is_lone_copy()? {
         leave_original()?;
     }
-    Export::begin(&Database::default(), filter, &call.clock(first + 1)?.unwrap_or_default())
+    Export::begin(&DatabaseStore::default(), filter, &call.clock(first + 1)?.unwrap_or_default())
 }
 
 /// Returns a filter for the streams in these patterns. A plain name must be that of an existing stream.
@@ -67,7 +67,7 @@ pub const BATCH_BYTES: u64 = 16 << 20;
 
 /// Adds the next bundles of an export as rows, until they have `enough` bytes and no transaction is incomplete.
 pub fn put(export: &mut Export, rows: &RowSet, enough: u64, seal: impl Fn(Vec<u8>) -> Result<Vec<u8>>) -> Result<()> {
-    let (database, mut bytes) = (Database::default(), 0);
+    let (database, mut bytes) = (DatabaseStore::default(), 0);
     while let Some(bundle) = export.next(&database)? {
         let encoded = seal(encode_bundle(&bundle, LEVEL))?;
         let datum = datum::varlena(&encoded);
@@ -94,7 +94,7 @@ sql_function! {
 pub fn import_by_hand(call: Call, bytes: &[u8], sender: Option<Expected>) -> Result<Datum> {
     let (limits, is_sealed) = (incoming::limits(), Frame::read(bytes).is_ok_and(|frame| frame.kind.sealed().is_some()));
     let counts = if is_sealed || sender.is_some() {
-        let opened = open_imported(&Database::default(), bytes, sender, &limits);
+        let opened = open_imported(&DatabaseStore::default(), bytes, sender, &limits);
         import(&opened.map_err(|why| failure("bundle", why))?, &by_hand())?
     } else {
         if catalog::keeps_keys()? {
@@ -148,7 +148,7 @@ pub fn import(bytes: &[u8], origin: &Origin) -> Result<Counts> {
     catalog::ensure_system_table()?;
     // The worker may be trying buffered bundles.
     advisory::lock_imported()?;
-    import_bundle(&Database::default(), origin, bytes, &incoming::limits()).map_err(|why| match why {
+    import_bundle(&DatabaseStore::default(), origin, bytes, &incoming::limits()).map_err(|why| match why {
         SessionError::Malformed(WireError::Malformed { field: "from", .. }) => {
             Error::new(state::INVALID_BINARY, "cannot import a bundle of a session")
                 .detail("Such a bundle can only be read in the session between two sites for which it was made.")
@@ -169,7 +169,7 @@ pub fn open_kept() -> Result<()> {
         return Ok(());
     }
     advisory::lock_imported()?;
-    open_buffered(&Database::default(), &incoming::limits(), &mut Counts::default()).map(drop)
+    open_buffered(&DatabaseStore::default(), &incoming::limits(), &mut Counts::default()).map(drop)
 }
 
 // ---------------------------------------------------------------------------------------------------------------

@@ -11,7 +11,7 @@ use crate::pg::spi;
 use crate::replication::courier;
 use crate::replication::link_configuration;
 use crate::replication::session::{self, malformed};
-use crate::replication::store::Database;
+use crate::replication::store::DatabaseStore;
 use crate::replication::{copy_detection, incoming, peer as peers, url};
 use crate::settings;
 use crate::sql_function;
@@ -63,7 +63,7 @@ fn courier_peer(name: &str) -> Result<Peer> {
     if KNOWS_KEYS.get() || !catalog::keeps_keys()? {
         return Ok(peer);
     }
-    if Database::default().recipient(name, peers::Options::parse(&peer.options)?.key)?? != Recipient::Unknown {
+    if DatabaseStore::default().recipient(name, peers::Options::parse(&peer.options)?.key)?? != Recipient::Unknown {
         let error = Error::new(state::WRONG_STATE, format!("parcels of peer \"{name}\" must be sealed"));
         return Err(error.hint("Update the program gundb.").into());
     }
@@ -167,14 +167,14 @@ sql_function! {
         let since = call.clock(2)?.unwrap_or_default();
         let bytes_max = call.int8(3).unwrap_or(BUNDLE_BYTES as i64).clamp(BUNDLE_BYTES_LEAST, BUNDLE_BYTES_MAX) as u64;
         let (mine, scope) = spi::as_owner(|| {
-            let mine = link_configuration::of_peer(&peer)?.hello(&Database::default(), run::now_ms())?;
+            let mine = link_configuration::of_peer(&peer)?.hello(&DatabaseStore::default(), run::now_ms())?;
             let scope = theirs.as_ref().map_or_else(|| ReplicationSet::before_hello(&mine), |theirs| ReplicationSet::new(&mine, theirs));
             Ok((mine, scope))
         })?;
         // The run that sent the hello may have ended and lost its events, so the receiver is not assumed to hold them.
         let scope = ReplicationSet { receiver: (SiteId(Uuid::nil()), mine.run), ..scope };
         let rows = call.values();
-        let export = Export::within(&Database::default(), scope, &since)?.answering(theirs.as_ref());
+        let export = Export::within(&DatabaseStore::default(), scope, &since)?.answering(theirs.as_ref());
         courier::put(&mut export.with_bytes_max(bytes_max), &rows, courier::BATCH_BYTES, Ok)?;
         Ok(rows.done())
     }

@@ -6,7 +6,7 @@
 use crate::apply::in_replica_mode;
 use crate::catalog;
 use crate::error::{Error, Failure, Result, internal, state};
-use crate::forget::log::Database;
+use crate::forget::log::DatabaseLog;
 use crate::log::run;
 use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::{boundary, random, spi};
@@ -28,7 +28,7 @@ use uuid::Uuid;
 /// This database, through the active snapshot.
 pub struct Keys {
     site: SiteId,
-    log: OnceCell<Database>,
+    log: OnceCell<DatabaseLog>,
 }
 
 impl From<Denial> for Error {
@@ -57,14 +57,14 @@ impl Keys {
     }
 
     /// Like [`Keys::log`], with only the stream of definitions.
-    pub fn definitions_log(&self) -> Result<Database> {
-        Database::of_definitions()
+    pub fn definitions_log(&self) -> Result<DatabaseLog> {
+        DatabaseLog::of_definitions()
     }
 
-    pub fn log(&self) -> Result<&Database> {
+    pub fn log(&self) -> Result<&DatabaseLog> {
         match self.log.get() {
             Some(log) => Ok(log),
-            None => Database::for_reading().map(|log| self.log.get_or_init(|| log)),
+            None => DatabaseLog::for_reading().map(|log| self.log.get_or_init(|| log)),
         }
     }
 }

@@ -12,7 +12,7 @@ use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::call::ret;
 use crate::pg::{spi, wal};
 use crate::replication::link_configuration;
-use crate::replication::store::Database;
+use crate::replication::store::DatabaseStore;
 use crate::replication::{alerts, keyring};
 use crate::state::{shared, transaction, unwritten};
 use crate::trust::status;
@@ -31,7 +31,7 @@ use uuid::Uuid;
 /// PostgreSQL's times begin with the year 2000.
 const MS_BEFORE_2000: i64 = 946_684_800_000;
 
-impl Reporter<Failure> for Database {
+impl Reporter<Failure> for DatabaseStore {
     fn now_ms(&self) -> u64 {
         run::now_ms()
     }

@@ -17,7 +17,7 @@ use crate::pg::{boundary, datum};
 use crate::replication::gateway::{self, ReportedStatus};
 use crate::replication::listening::Listening;
 use crate::replication::peer::Options;
-use crate::replication::store::Database;
+use crate::replication::store::DatabaseStore;
 use crate::replication::{compare, copy_detection, incoming, link_configuration, settings};
 use crate::state::{listeners, shared, transaction};
 use crate::{monitoring, sql_function};
@@ -169,16 +169,16 @@ impl PeerSession {
         let (generation, removals) = (shared::database()?.peers_generation(), shared::database()?.removals());
         let way = if has_grant { AuthMethod::Grant(role_name.clone()) } else { AuthMethod::Key };
         let accept = if grant.as_ref().is_some_and(|grant| grant.accepts_any) { Accept::Any } else { Accept::Own };
-        let arrival = Arrival::new(&Database::default(), caller, (way, Some(&role_name)), accept);
+        let arrival = Arrival::new(&DatabaseStore::default(), caller, (way, Some(&role_name)), accept);
         let arrival = arrival.map_err(|why| failure("hello", why))?;
         let (theirs, invited) = (arrival.hello(), arrival.terms().map(Terms::rights));
         let grant = grant.or(invited.clone()).ok_or_else(|| internal("a site was let in without terms"))?;
         let (configuration, bound) =
             as_owner(|| Ok((link_configuration::of_grant(&grant, role)?, link_configuration::bound_streams(role)?)))?;
         let owner = inbound_buffer_owner(&role_name, theirs);
-        let mine = arrival.greet(configuration.session_hello(&Database::default(), &owner, run::now_ms())?);
+        let mine = arrival.greet(configuration.session_hello(&DatabaseStore::default(), &owner, run::now_ms())?);
         let Hellos { mine, theirs, answer } =
-            Hellos::new(&Database::default(), mine, theirs.clone(), &incoming::limits())?;
+            Hellos::new(&DatabaseStore::default(), mine, theirs.clone(), &incoming::limits())?;
         let name = theirs.site.0.to_string();
         if let Some(why) = catalog::begin_session_of(&name, &role_name)? {
             return Err(Error::new(state::WRONG_STATE, format!("this site has paused peer \"{}\"", theirs.name))
@@ -192,7 +192,7 @@ impl PeerSession {
         let said_at = asked_at();
         let greeting = Greeting { said_at, role, generation, removals, peer: name, configuration, mine, keys: None };
         let mut session = PeerSession::begin(greeting, PeerKind::Inbound(role_name, invited), bound, &theirs)?;
-        let (answer, guard) = arrival.answer(session.server.answer_hello(&Database::of_session(), answer)?)?;
+        let (answer, guard) = arrival.answer(session.server.answer_hello(&DatabaseStore::of_session(), answer)?)?;
         session.secure(guard).map(|()| (session, answer))
     }
 
@@ -200,7 +200,7 @@ impl PeerSession {
     fn of_peer(mut greeting: Greeting, hello: &[u8]) -> Result<PeerSession> {
         let (dialled, expected) = greeting.keys.take().ok_or_else(|| internal("a greeting has no keys"))?;
         let peer = (greeting.peer.as_str(), greeting.configuration.accept, expected);
-        let answered = dialled.answered(&Database::default(), hello, peer, &incoming::limits());
+        let answered = dialled.answered(&DatabaseStore::default(), hello, peer, &incoming::limits());
         let (theirs, guard) = answered.map_err(|why| failure("hello", why))?;
         catalog::begin_session_of(&greeting.peer, "")?;
         let kind = PeerKind::Gateway(greeting.peer.clone());
@@ -323,7 +323,7 @@ impl PeerSession {
     /// Imports a bundle and returns a receipt.
     fn push(&mut self, bundle: &[u8]) -> Result<Vec<u8>> {
         transaction::with(|t| t.is_push = matches!(self.kind, PeerKind::Inbound(..)) && !t.has_written());
-        let pushed = self.server.push(&Database::default(), bundle);
+        let pushed = self.server.push(&DatabaseStore::default(), bundle);
         let exchanged = self.server.take_exchanged();
         self.note.is_contact = true;
         self.note.bytes_received += bundle.len() as u64;
@@ -358,7 +358,7 @@ impl PeerSession {
         let (was_withheld, lacked_clock) = (self.server.withheld().is_some(), self.server.awaits_holds());
         let was_in_flight = self.server.has_in_flight();
         self.listening.iter_mut().try_for_each(Listening::follow_streams)?;
-        let pulled = self.server.pull(&Database::of_session(), receipt, run::now_ms());
+        let pulled = self.server.pull(&DatabaseStore::of_session(), receipt, run::now_ms());
         let bundle = pulled.map_err(|why| failure("receipt", why))?;
         if bundle.is_none() {
             self.emptied_at = asked_at();
@@ -487,8 +487,8 @@ fn greet<T>(
         catalog::ensure_system_table()?;
         link_configuration::of_peer(&peer)
     })?;
-    let mine = configuration.session_hello(&Database::default(), &peer.name, run::now_ms())?;
-    let (mine, mut dialled) = Dialled::greet(&Database::default(), &peer.name, mine)?;
+    let mine = configuration.session_hello(&DatabaseStore::default(), &peer.name, run::now_ms())?;
+    let (mine, mut dialled) = Dialled::greet(&DatabaseStore::default(), &peer.name, mine)?;
     let result;
     (result, dialled.offer) = offer(&peer.name, encode_hello(&mine)).map_err(|why| failure("hello", why))?;
     // SAFETY: reads who has connected.
@@ -515,7 +515,7 @@ fn start<T>(call: Call, begin: impl FnOnce(&[u8]) -> Result<(Option<PeerSession>
 fn accept(mut acceptor: Acceptor, bytes: &[u8], has_grant: bool) -> Result<(Option<PeerSession>, Vec<u8>)> {
     copy_detection::refuse_held()?;
     as_owner(catalog::ensure_system_table)?;
-    match acceptor.accept(&Database::default(), bytes, &incoming::limits()).map_err(|why| failure("hello", why))? {
+    match acceptor.accept(&DatabaseStore::default(), bytes, &incoming::limits()).map_err(|why| failure("hello", why))? {
         Accepted::Flight(flight) => {
             ACCEPTOR.set(acceptor);
             Ok((None, flight))
@@ -539,7 +539,7 @@ sql_function! {
     /// `session_offer(peer)`
     fn gundb_session_offer(call) {
         gateway::refuse_others()?;
-        Ok(bytea(&greet(call, |peer, hello| Offer::without_tls(&Database::default(), peer, hello))?))
+        Ok(bytea(&greet(call, |peer, hello| Offer::without_tls(&DatabaseStore::default(), peer, hello))?))
     }
 }
 
@@ -549,7 +549,7 @@ sql_function! {
         gateway::refuse_others()?;
         let client_hello = call.required(call.bytes(1), "client_hello")?;
         let delegation = greet(call, |peer, hello| {
-            let (delegation, offer) = Offer::delegate(&Database::default(), peer, &hello, client_hello)?;
+            let (delegation, offer) = Offer::delegate(&DatabaseStore::default(), peer, &hello, client_hello)?;
             Ok((delegation, Some(offer)))
         })?;
         call.row(&[Some(bytea(&delegation.offer)), Some(bytea(&delegation.hello)), Some(bytea(&delegation.key.0))])
@@ -579,7 +579,7 @@ sql_function! {
             Some(greeting) => {
                 let mine = greeting.mine.clone();
                 let mut session = PeerSession::of_peer(greeting, hello)?;
-                session.server.answer_hello(&Database::default(), mine).map(|answer| (Some(session), answer))
+                session.server.answer_hello(&DatabaseStore::default(), mine).map(|answer| (Some(session), answer))
             }
             None => accept(acceptor, hello, has_grant).map_err(|failure| match failure {
                 Failure::Own(error) if !has_grant && is_denial(&error) => {
@@ -649,7 +649,7 @@ sql_function! {
             let question = session.server.guard().channel.open(bytes);
             let question = question.and_then(|bytes| decode_question(&bytes, &incoming::limits()));
             let question = question.map_err(|why| malformed("question", &why))?;
-            session.server.guard().check(&Database::default()).map_err(|why| failure("question", why))?;
+            session.server.guard().check(&DatabaseStore::default()).map_err(|why| failure("question", why))?;
             let answer = encode_answer(&compare::answer(session.server.configuration(), &question)?);
             Ok(session.server.guard().channel.seal(answer))
         })?;

@@ -71,7 +71,7 @@ impl From<StoreError> for Failure {
 
 /// This database, within the caller's transaction.
 #[derive(Default)]
-pub struct Database {
+pub struct DatabaseStore {
     has_read_names: Cell<bool>,
     reader: Reader,
 }
@@ -88,13 +88,13 @@ enum Reader {
     Worker,
 }
 
-impl Database {
-    pub fn of_session() -> Database {
-        Database { reader: Reader::Session, ..Database::default() }
+impl DatabaseStore {
+    pub fn of_session() -> DatabaseStore {
+        DatabaseStore { reader: Reader::Session, ..DatabaseStore::default() }
     }
 
-    pub fn of_worker() -> Database {
-        Database { reader: Reader::Worker, ..Database::default() }
+    pub fn of_worker() -> DatabaseStore {
+        DatabaseStore { reader: Reader::Worker, ..DatabaseStore::default() }
     }
 
     /// Reads a page without the own events that no standby has yet, and without what depends on them.
@@ -151,7 +151,7 @@ thread_local! {
 }
 
 #[deny(clippy::missing_trait_methods)]
-impl Store for Database {
+impl Store for DatabaseStore {
     type Error = Failure;
 
     fn identity(&self) -> Result<Identity> {

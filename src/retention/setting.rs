@@ -3,7 +3,7 @@
 //! Must hold: a setting changes under the lock that dropping holds, so nothing is dropped by an earlier one afterwards.
 
 use crate::error::{Error, Result, state};
-use crate::forget::log::Database;
+use crate::forget::log::DatabaseLog;
 use crate::forget::members;
 use crate::log::{clock_at, run};
 use crate::pg::call::ret;
@@ -105,7 +105,7 @@ sql_function! {
     /// `retire_site(name)`
     fn gundb_retire_site(call) {
         let name = call.required(call.text(0), "name")?;
-        let found = members::read(&Database::for_reading()?)?.retirement(name, &catalog::sites_named(name)?, Uuid::nil());
+        let found = members::read(&DatabaseLog::for_reading()?)?.retirement(name, &catalog::sites_named(name)?, Uuid::nil());
         let retirement = found.map_err(|why| Error::new(state::INVALID_PARAMETER, why))?;
         for warning in if catalog::retains()? { retention::only_held_by(&Site, name)? } else { Vec::new() } {
             boundary::warning_with_hint(warning, "Keep its disk, or a backup of it.")?;
@@ -150,7 +150,7 @@ fn lock(name: &str) -> Result<bool> {
     Ok(here.iter().any(|table| table.name == name || is_group(name)))
 }
 
-fn close(log: &Database, stream: &str, after_ms: Option<u64>) -> Result<()> {
+fn close(log: &DatabaseLog, stream: &str, after_ms: Option<u64>) -> Result<()> {
     let former = Settings::read(log)?.closing(&members::read(log)?, stream).map(|(_, stated)| stated.dot.site);
     if let Some(former) = former.filter(|former| *former != log.site()) {
         let message =

@@ -2,7 +2,7 @@
 
 use crate::catalog::CutFor;
 use crate::error::Result;
-use crate::forget::log::Database;
+use crate::forget::log::DatabaseLog;
 use crate::forget::members;
 use crate::log::run;
 use crate::monitoring::{ensure_readable, finding_row, sees_all};
@@ -87,7 +87,7 @@ pub fn check() -> Result<Finding> {
     Ok(retention::finding(&gaps, &settings, &blockers, of_views, name_of, Tool::Sql))
 }
 
-fn problems_of_kept_views(log: &Database) -> Result<Vec<Problem>> {
+fn problems_of_kept_views(log: &DatabaseLog) -> Result<Vec<Problem>> {
     let _limited = short_lock_timeout();
     let mut problems = Vec::new();
     for state in log.kept_states()? {
@@ -106,7 +106,7 @@ sql_function! {
         const PATIENCE_MS: i64 = 2_000;
         gateway::refuse_others()?;
         let peer = peer::named(call.required(call.text(0), "peer")?)?;
-        let log = Database::for_reading()?;
+        let log = DatabaseLog::for_reading()?;
         let settings = Settings::read(&log)?;
         let gaps = gaps(&log, &settings)?;
         let found = retention::finding(&gaps, &settings, &BTreeMap::new(), Vec::new(), |_| String::new(), Tool::Sql);
@@ -123,7 +123,7 @@ sql_function! {
 }
 
 /// Returns [`retention::gaps`] by the names of their streams.
-fn gaps(log: &Database, settings: &Settings) -> Result<Vec<(String, Hlc)>> {
+fn gaps(log: &DatabaseLog, settings: &Settings) -> Result<Vec<(String, Hlc)>> {
     let gaps = retention::gaps(log, settings, run::now_ms())?;
     // A scope has no table until its first event arrives.
     let names = if gaps.is_empty() { Vec::new() } else { log.declared_streams()? };
@@ -131,14 +131,14 @@ fn gaps(log: &Database, settings: &Settings) -> Result<Vec<(String, Hlc)>> {
     Ok(gaps.into_iter().map(|(id, before)| (names.get(&id).cloned().unwrap_or(id.0.to_string()), before)).collect())
 }
 
-fn open() -> Result<(Database, Settings)> {
+fn open() -> Result<(DatabaseLog, Settings)> {
     ensure_readable(&["definition", "definer", "own_run", "hole", "stream_window", "stream_cut", "view_kept"])?;
-    let log = Database::for_reading()?;
+    let log = DatabaseLog::for_reading()?;
     Settings::read(&log).map(|settings| (log, settings))
 }
 
 /// Returns [`retention::blockers`], with the reasons why this site cannot make its cuts.
-fn blockers(log: &Database, settings: &Settings) -> Result<BTreeMap<String, Option<Blocker>>> {
+fn blockers(log: &DatabaseLog, settings: &Settings) -> Result<BTreeMap<String, Option<Blocker>>> {
     if settings.own().next().is_none() && settings.closed_here().next().is_none() {
         return Ok(BTreeMap::new());
     }

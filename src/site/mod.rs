@@ -12,7 +12,7 @@ pub mod tables;
 
 use crate::catalog::{self, CutFor, StreamTable, ViewRecord};
 use crate::error::{Error, Failure, Result, state};
-use crate::forget::log::Database;
+use crate::forget::log::DatabaseLog;
 use crate::forget::members;
 use crate::forget::{arrival, referring};
 use crate::log::{epoch, run};
@@ -88,25 +88,25 @@ fn window_views(stream: &str) -> Result<impl Iterator<Item = ViewRecord>> {
 
 impl Backend for Site {
     type Error = Failure;
-    type Log = Database;
+    type Log = DatabaseLog;
 
     fn in_snapshot<T>(&self, read: impl FnOnce() -> Result<T>) -> Result<T> {
         spi::as_owner(|| spi::with_latest_snapshot(read))
     }
 
-    fn log(&self) -> Result<impl Deref<Target = Database>> {
-        Database::for_reading().map(Box::new)
+    fn log(&self) -> Result<impl Deref<Target = DatabaseLog>> {
+        DatabaseLog::for_reading().map(Box::new)
     }
 
     fn keys(&self) -> Result<impl Deref<Target = impl SignedLog<Error = Failure>>> {
         Keys::open().map(Box::new)
     }
 
-    fn members(log: &Database) -> Result<Members> {
+    fn members(log: &DatabaseLog) -> Result<Members> {
         members::read(log)
     }
 
-    fn requests(log: &Database, members: &Members) -> Result<Vec<Request>> {
+    fn requests(log: &DatabaseLog, members: &Members) -> Result<Vec<Request>> {
         members::requests(log, members)
     }
 
@@ -329,17 +329,17 @@ impl Backend for Site {
     fn change_stream<T>(
         &mut self,
         stream: StreamId,
-        change: impl FnOnce(&mut Database, u64) -> Result<T>,
+        change: impl FnOnce(&mut DatabaseLog, u64) -> Result<T>,
     ) -> Result<T> {
-        let mut log = Database::for_changing(table_of(stream)?, LockTimeout::Short)?;
+        let mut log = DatabaseLog::for_changing(table_of(stream)?, LockTimeout::Short)?;
         change(&mut log, run::now_ms())
     }
 
-    fn pending_orders(log: &Database, stream: StreamId) -> Result<BTreeSet<Uuid>> {
+    fn pending_orders(log: &DatabaseLog, stream: StreamId) -> Result<BTreeSet<Uuid>> {
         log.reading(|| catalog::pending_orders(stream)).map(BTreeSet::from_iter)
     }
 
-    fn drop_order_notes(log: &Database, stream: StreamId) -> Result<()> {
+    fn drop_order_notes(log: &DatabaseLog, stream: StreamId) -> Result<()> {
         log.table(stream).map_or(Ok(()), |table| referring::drop_notes(log, table))
     }
 

@@ -7,7 +7,7 @@
 use super::{Site, table_of};
 use crate::catalog::{self, RowEvent};
 use crate::error::{Error, Failure, Result, internal, state};
-use crate::forget::log::Database;
+use crate::forget::log::DatabaseLog;
 use crate::log::run;
 use crate::pg::scan::{EventScan, Stored, Visibility};
 use crate::pg::{advisory, spi};
@@ -60,7 +60,7 @@ pub fn follow_cut(history: Oid) -> Result<()> {
 /// Returns the cut up to which a table's events may be dropped, if an open clash after it needs the later ones. A
 /// keeper lists the clash by itself.
 pub fn cut_before_clashes(stream: &str) -> Result<Option<Option<Cut>>> {
-    if Settings::read(&Database::of_definitions()?)?.of(stream).keeper.is_some() {
+    if Settings::read(&DatabaseLog::of_definitions()?)?.of(stream).keeper.is_some() {
         return Ok(None);
     }
     let mut cuts = Vec::new();
@@ -154,8 +154,8 @@ impl Rules {
 impl Tables for Site {
     type Causality = Contexts;
 
-    fn definitions_log(&self) -> Result<impl Deref<Target = Database>> {
-        Database::of_definitions().map(Box::new)
+    fn definitions_log(&self) -> Result<impl Deref<Target = DatabaseLog>> {
+        DatabaseLog::of_definitions().map(Box::new)
     }
 
     fn held(&self, stream: &str) -> Result<Clock> {

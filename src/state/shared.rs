@@ -37,7 +37,7 @@ const REFUSALS_MAX: usize = 16;
 const VIOLATIONS_MAX: usize = 4;
 
 /// The slot of a database.
-pub struct Database {
+pub struct DatabaseSlot {
     oid: AtomicU32,
     running: SpinLock<Running>,
     news: SpinLock<News>,
@@ -164,7 +164,7 @@ pub type Refusal = (ShortText<63>, i64);
 pub type ReportedViolation = (u32, [u8; 16], ShortText<400>);
 
 // SAFETY: every field is an atomic, a spinlock, or PostgreSQL's own shared structure.
-unsafe impl Sync for Database {}
+unsafe impl Sync for DatabaseSlot {}
 
 /// A stamp, with the greatest epoch that was visible when it was taken.
 #[derive(Clone, Copy)]
@@ -184,7 +184,7 @@ pub enum NoStamp {
 }
 
 struct Memory {
-    databases: *const Database,
+    databases: *const DatabaseSlot,
     count: usize,
     lock: *mut pg_sys::LWLock,
     launcher: *const Launcher,
@@ -215,7 +215,7 @@ struct Once(core::cell::UnsafeCell<Option<Memory>>);
 unsafe impl Sync for Once {}
 static MEMORY: Once = Once(core::cell::UnsafeCell::new(None));
 
-struct Mine(core::cell::Cell<Option<&'static Database>>);
+struct Mine(core::cell::Cell<Option<&'static DatabaseSlot>>);
 // SAFETY: a backend has one thread.
 unsafe impl Sync for Mine {}
 static MINE: Mine = Mine(core::cell::Cell::new(None));
@@ -233,7 +233,7 @@ pub fn is_available() -> bool {
 }
 
 fn bytes(count: usize) -> usize {
-    size_of::<Launcher>() + count * size_of::<Database>() + size_of::<Costs>()
+    size_of::<Launcher>() + count * size_of::<DatabaseSlot>() + size_of::<Costs>()
 }
 
 static mut PREVIOUS_REQUEST: pg_sys::shmem_request_hook_type = None;
@@ -282,14 +282,14 @@ unsafe extern "C-unwind" fn startup() {
         let mut found = false;
         let start = pg_sys::ShmemInitStruct(NAME.as_ptr(), bytes(count), &mut found);
         let launcher = start.cast::<Launcher>();
-        let databases = start.add(size_of::<Launcher>()).cast::<Database>();
+        let databases = start.add(size_of::<Launcher>()).cast::<DatabaseSlot>();
         let costs = databases.add(count).cast::<Costs>();
         if !found {
             costs.write_bytes(0, 1);
             launcher.write(Launcher { latch: AtomicPtr::default() });
             for i in 0..count {
                 let slot = databases.add(i);
-                slot.write(Database {
+                slot.write(DatabaseSlot {
                     oid: AtomicU32::new(0),
                     running: SpinLock::new(Running::default()),
                     news: SpinLock::new(News::NONE),
@@ -350,16 +350,16 @@ pub fn costs() -> Option<&'static Costs> {
     memory().map(|memory| unsafe { &*memory.costs })
 }
 
-fn slots(memory: &'static Memory) -> &'static [Database] {
+fn slots(memory: &'static Memory) -> &'static [DatabaseSlot] {
     // SAFETY: `count` slots were written in `startup`.
     unsafe { core::slice::from_raw_parts(memory.databases, memory.count) }
 }
 
 /// Returns the slot of this backend's database, after claiming one if necessary.
-pub fn database_if_any() -> Option<&'static Database> {
+pub fn database_if_any() -> Option<&'static DatabaseSlot> {
     // SAFETY: set before any SQL can run in this backend.
     let oid = unsafe { pg_sys::MyDatabaseId }.to_u32();
-    let is_abandoned = |slot: &Database| slot.is_abandoned.load(Ordering::Acquire);
+    let is_abandoned = |slot: &DatabaseSlot| slot.is_abandoned.load(Ordering::Acquire);
     if let Some(mine) = MINE.0.get().filter(|mine| !is_abandoned(mine) && mine.oid.load(Ordering::Relaxed) == oid) {
         return Some(mine);
     }
@@ -392,7 +392,7 @@ pub fn database_if_any() -> Option<&'static Database> {
 }
 
 /// Returns the slot of this backend's database, or an error that says what to configure.
-pub fn database() -> Result<&'static Database> {
+pub fn database() -> Result<&'static DatabaseSlot> {
     if !is_available() {
         return Err(preload::not_preloaded().into());
     }
@@ -467,7 +467,7 @@ pub fn let_go(oid: pg_sys::Oid) {
 }
 
 /// Returns the slot of a database, if it has one.
-pub fn database_by_oid(oid: pg_sys::Oid) -> Option<&'static Database> {
+pub fn database_by_oid(oid: pg_sys::Oid) -> Option<&'static DatabaseSlot> {
     slots(memory()?).iter().find(|slot| slot.oid.load(Ordering::Relaxed) == oid.to_u32())
 }
 
@@ -496,7 +496,7 @@ pub fn release_database(oid: pg_sys::Oid) {
     }
 }
 
-impl Database {
+impl DatabaseSlot {
     /// Returns the current state of the run.
     pub fn running(&self) -> Running {
         *self.running.lock()
@@ -710,7 +710,7 @@ impl Database {
         self.removals.fetch_add(1, Ordering::AcqRel);
     }
 
-    /// Returns the number of calls of [`Database::note_removal`].
+    /// Returns the number of calls of [`DatabaseSlot::note_removal`].
     pub fn removals(&self) -> u32 {
         self.removals.load(Ordering::Acquire)
     }
@@ -734,7 +734,7 @@ impl Database {
         }
     }
 
-    /// Requests an immediate exchange with all peers. Returns a time after which [`Database::time_after_syncs`] gives
+    /// Requests an immediate exchange with all peers. Returns a time after which [`DatabaseSlot::time_after_syncs`] gives
     /// one only to a worker that has taken this request.
     pub fn ask_sync(&self) -> i64 {
         self.syncs_begun.fetch_add(1, Ordering::SeqCst);
@@ -758,7 +758,7 @@ impl Database {
         self.last_sync_asked.load(Ordering::SeqCst)
     }
 
-    /// Returns the time, unless there are later requests than `taken`, which is from [`Database::syncs_asked`].
+    /// Returns the time, unless there are later requests than `taken`, which is from [`DatabaseSlot::syncs_asked`].
     pub fn time_after_syncs(&self, taken: u32) -> Option<i64> {
         // SAFETY: reads the clock.
         let now = unsafe { pg_sys::GetCurrentTimestamp() };
@@ -813,7 +813,7 @@ impl Database {
         self.call_worker();
     }
 
-    /// Like [`Database::report_violation`], for an error of this site.
+    /// Like [`DatabaseSlot::report_violation`], for an error of this site.
     pub fn report_failure(&self, role: pg_sys::Oid, site: SiteId, why: &str) {
         let failure = (role.to_u32(), *site.0.as_bytes(), ShortText::of(why));
         self.failures.lock().put((failure, std::process::id().cast_signed()));

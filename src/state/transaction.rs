@@ -11,7 +11,7 @@ use crate::pg::{advisory, boundary};
 use crate::state::changes::{Changes, Savepoint};
 use crate::state::deferred::DeferredWork;
 use crate::state::event_cache::EventCache;
-use crate::state::shared::{self, Database};
+use crate::state::shared::{self, DatabaseSlot};
 use crate::state::step::{ChangedRow, Draft};
 use crate::state::{epoch_cache, lane_heads, writers};
 use gundb_core::{Chain, Clock, Hlc, Lane, SiteId};
@@ -273,7 +273,7 @@ impl Transaction {
 }
 
 /// Announces that this transaction defers work; must be called before that work is written.
-pub fn defer_work(database: &Database, what: DeferredWork) {
+pub fn defer_work(database: &DatabaseSlot, what: DeferredWork) {
     if with(|t| t.waiting.insert(what)) {
         database.deferred(what).begin();
     }

@@ -5,7 +5,7 @@ use crate::pg::call::{Call, ret};
 use crate::pg::datum;
 use crate::replication::keyring::{self, decide};
 use crate::replication::peer::Options;
-use crate::replication::store::Database;
+use crate::replication::store::DatabaseStore;
 use crate::replication::{courier, gateway, limits};
 use crate::sql_function;
 use gundb_core::sync::message::Accept;
@@ -39,16 +39,16 @@ sql_function! {
 }
 
 /// The columns `result` and `state`.
-type Step = core::result::Result<(Option<Vec<u8>>, Option<&'static str>), SessionError<Failure>>;
+type ParcelResult = core::result::Result<(Option<Vec<u8>>, Option<&'static str>), SessionError<Failure>>;
 
 /// Runs a step on the parcels of the peer that the first argument names. A denial is a result, so that it stays noted.
-fn with_envelope(call: Call, step: impl FnOnce(&Envelope<Database>) -> Step) -> Result<Datum> {
+fn with_envelope(call: Call, step: impl FnOnce(&Envelope<DatabaseStore>) -> ParcelResult) -> Result<Datum> {
     gateway::refuse_others()?;
     gateway::KNOWS_KEYS.set(true);
     let peer = gateway::peer(call.required(call.text(0), "peer")?)?;
     let (accept, expected) =
         (if peer.accepts_any { Accept::Any } else { Accept::Own }, Options::parse(&peer.options)?.key);
-    match step(&Envelope { store: &Database::default(), peer: &peer.name, accept, expected, limits: limits() }) {
+    match step(&Envelope { store: &DatabaseStore::default(), peer: &peer.name, accept, expected, limits: limits() }) {
         Ok((result, state)) => call.row(&[result.map(|bytes| datum::varlena(&bytes)), state.map(ret::text), None]),
         Err(SessionError::Store(failure)) => Err(failure),
         Err(SessionError::Malformed(why)) => call.row(&[None, None, Some(ret::text(&why.to_string()))]),

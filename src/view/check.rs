@@ -57,7 +57,7 @@ pub fn step(view: &ViewTable, cursor: &mut Cursor, scope: Scope, found: &mut Vec
     reducer::refuse_uncallable(view)?;
     with_stream(catalog::table_of(&view.record.stream)?, |relation, stream| {
         let by_key = stream.by_key.filter(|_| has_event_key(view) && !view.view.key.is_nullable());
-        let step = Step { relation, stream, view, by_key };
+        let step = OpenView { relation, stream, view, by_key };
         let only = match scope {
             Scope::Keys(keys) => Some(keys.iter().filter_map(|key| step.hash_of(key)).collect()),
             Scope::All(_) => None,
@@ -88,7 +88,7 @@ pub fn step(view: &ViewTable, cursor: &mut Cursor, scope: Scope, found: &mut Vec
 }
 
 /// A view with its stream's table, which is open.
-struct Step<'a> {
+struct OpenView<'a> {
     relation: pg_sys::Relation,
     stream: &'a Stream,
     view: &'a ViewTable,
@@ -101,7 +101,7 @@ type Event = (ReadEvent, EventMark);
 /// The events of a key that count, and their result.
 type Folded = (Vec<EventMark>, FoldedKey);
 
-impl Step<'_> {
+impl OpenView<'_> {
     /// Compares the next keys that have events, and adds them to the digests.
     fn compare_next(&self, cursor: &mut Cursor, tally: &mut Tally, found: &mut Vec<Difference>) -> Result<()> {
         let (mut keys, mut events) = (BTreeSet::new(), Vec::new());
@@ -211,7 +211,7 @@ impl Step<'_> {
 
     /// Folds keys from all of their events, or from those that a clock covers.
     fn fold(&self, keys: &BTreeSet<Key>, events: &[Event], clock: Option<Clock>) -> Result<Vec<Folded>> {
-        let Step { relation, stream, view, .. } = *self;
+        let OpenView { relation, stream, view, .. } = *self;
         let past = AsOf::new(view, stream, clock)?;
         let (taken, mut batch) = (past.events(relation), Batch::of_all(&view.view.key));
         events.iter().filter(|(event, _)| taken.take(&event.mark)).for_each(|(event, _)| batch.insert(event.clone()));

@@ -4,7 +4,7 @@ use crate::catalog;
 use crate::error::Result;
 use crate::log::run;
 use crate::pg::activity;
-use crate::replication::store::Database;
+use crate::replication::store::DatabaseStore;
 use crate::state::listeners::{self, Audience};
 use crate::state::shared;
 use crate::worker::chore::chore;
@@ -26,7 +26,7 @@ impl Callers {
     }
 
     /// Does the work that is due. Returns the time until the next look; None at a site that nobody has dialled.
-    pub fn run_due(&mut self, mine: &shared::Database) -> Result<Option<Duration>> {
+    pub fn run_due(&mut self, mine: &shared::DatabaseSlot) -> Result<Option<Duration>> {
         let now = Instant::now();
         if now < self.due {
             return Ok(Some(self.due - now));
@@ -46,9 +46,9 @@ impl Callers {
     }
 
     /// Tells the callers if a report has changed, so that they need not keep asking.
-    fn announce_reports(&mut self, mine: &shared::Database, now: Instant) -> Result<()> {
+    fn announce_reports(&mut self, mine: &shared::DatabaseSlot, now: Instant) -> Result<()> {
         if self.report_due <= now {
-            chore("make a report", || Database::default().own_report())?;
+            chore("make a report", || DatabaseStore::default().own_report())?;
             // A hub of hundreds spends at most a hundredth of its time on this.
             self.report_due = now + (now.elapsed() * 100).clamp(2 * PAUSE, Duration::from_millis(AT_REST_MS));
         }

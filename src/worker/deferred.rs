@@ -5,7 +5,7 @@
 
 use crate::error::{Failure, Result};
 use crate::state::deferred::DeferredWork;
-use crate::state::shared::Database;
+use crate::state::shared::DatabaseSlot;
 use crate::worker::event_loop::uptime_ms;
 use crate::worker::transaction::transaction;
 use crate::worker::views::OutdatedViews;
@@ -39,7 +39,7 @@ impl Deferred {
     }
 
     /// Schedules a check soon after a commit; at once after definitions, since events may be about to need a table.
-    pub fn news(&mut self, mine: &Database, now: Instant, has_definitions: bool) {
+    pub fn news(&mut self, mine: &DatabaseSlot, now: Instant, has_definitions: bool) {
         if has_definitions {
             // Views can also become outdated by this site's definitions, or by an update of the extension.
             let flag = mine.deferred(DeferredWork::MissingTables);
@@ -51,7 +51,7 @@ impl Deferred {
     }
 
     /// Does the deferred work that is possible now, if a check is due.
-    pub fn run_due(&mut self, mine: &Database) -> Result<()> {
+    pub fn run_due(&mut self, mine: &DatabaseSlot) -> Result<()> {
         let started = Instant::now();
         if self.next.is_none_or(|next| next > started) {
             return Ok(());
@@ -67,7 +67,7 @@ impl Deferred {
 
     /// Tries each kind of work in a transaction of its own, to hold locks only briefly. Returns whether a table was
     /// created.
-    fn look(&mut self, mine: &Database) -> Result<bool> {
+    fn look(&mut self, mine: &DatabaseSlot) -> Result<bool> {
         // During a restore, streams may seem to lack tables that are yet to be restored.
         if may_be(mine) && transaction(catalog::is_being_restored)? {
             return Ok(false);
@@ -105,6 +105,6 @@ impl Deferred {
 }
 
 /// Returns whether deferred work may exist.
-fn may_be(mine: &Database) -> bool {
+fn may_be(mine: &DatabaseSlot) -> bool {
     DeferredWork::ALL.into_iter().any(|kind| mine.deferred(kind).may_exist())
 }

@@ -66,7 +66,7 @@ mod waiting_tables;
 use crate::error::{Error, Result, state};
 use crate::log::run;
 use crate::pg::{activity, boundary};
-use crate::state::shared::{self, Database};
+use crate::state::shared::{self, DatabaseSlot};
 use crate::state::stream;
 use crate::{catalog, replication};
 use core::ffi::CStr;
@@ -179,7 +179,7 @@ fn is_wanted(database: Oid) -> Result<bool> {
 }
 
 /// Works until told to stop. Returns true if the extension was dropped.
-fn work(mine: &Database) -> Result<bool> {
+fn work(mine: &DatabaseSlot) -> Result<bool> {
     let (mut peers, mut notices, mut deferred) = (Peers::default(), Notices::default(), Deferred::new(Instant::now()));
     let (mut packing, mut key_blocks) = (epochs::Packing::new(), tables::KeyBlocks::default());
     let mut upkeep = upkeep::Upkeep::new(Instant::now());
@@ -309,7 +309,7 @@ struct News {
 }
 
 /// Returns the commits since the last call, or none if the extension was dropped.
-fn collect_news(mine: &Database, is_first: bool) -> Result<Option<News>> {
+fn collect_news(mine: &DatabaseSlot, is_first: bool) -> Result<Option<News>> {
     let mut is_anew = is_first;
     if mine.take_extension_changed() {
         is_anew = true;

@@ -13,7 +13,7 @@ use crate::replication::keyring;
 use crate::replication::peer::Options;
 use crate::settings;
 use crate::state::place::{Standing, record_lossless_promotion, standing, unrecorded_promotion};
-use crate::state::shared::Database;
+use crate::state::shared::DatabaseSlot;
 use crate::worker::compare;
 use crate::worker::connection::PeerConnection;
 use crate::worker::copy_detection::{Asking, Cause};
@@ -85,7 +85,12 @@ impl Peers {
     }
 
     /// Does a limited amount of work. Returns true if more is left. `is_called` says whether other work is due.
-    pub fn run_due(&mut self, mine: &Database, notices: &mut Notices, is_called: impl Fn() -> bool) -> Result<bool> {
+    pub fn run_due(
+        &mut self,
+        mine: &DatabaseSlot,
+        notices: &mut Notices,
+        is_called: impl Fn() -> bool,
+    ) -> Result<bool> {
         let now = Instant::now();
         self.configure(mine, notices, now)?;
         violations::note(mine)?;
@@ -115,7 +120,7 @@ impl Peers {
     }
 
     /// Matches `connections` to the configured peers.
-    fn configure(&mut self, mine: &Database, notices: &mut Notices, now: Instant) -> Result<()> {
+    fn configure(&mut self, mine: &DatabaseSlot, notices: &mut Notices, now: Instant) -> Result<()> {
         let generation = (mine.peers_generation(), settings::dials_peers());
         if self.generation == Some(generation) {
             return Ok(());
@@ -296,7 +301,7 @@ impl Peers {
         self.connections.values().any(|connection| connection.has_new_hello)
     }
 
-    fn note(&mut self, mine: &Database, now: Instant) -> Result<()> {
+    fn note(&mut self, mine: &DatabaseSlot, now: Instant) -> Result<()> {
         // An exchange that ended before a call of `sync_now` must not count as its answer.
         let synced_at @ Some(_) = mine.time_after_syncs(self.syncs) else { return Ok(()) };
         let is_early = self.noted.is_some_and(|noted| now < noted + NOTE_EVERY);

@@ -1,7 +1,7 @@
 //! This database as the store of the worker's sessions. Each call is a transaction of its own.
 
 use crate::pg::guc::GucGuard;
-use crate::replication::store::Database;
+use crate::replication::store::DatabaseStore;
 use crate::state::shared;
 use crate::worker::transaction::{TransactionError, transaction};
 use gundb_core::apply::Verdict;
@@ -53,15 +53,15 @@ impl Store for Transactions {
     type Error = TransactionError;
 
     fn identity(&self) -> Result<Identity, TransactionError> {
-        transaction(|| Database::default().identity())
+        transaction(|| DatabaseStore::default().identity())
     }
 
     fn clock(&self) -> Result<Clock, TransactionError> {
-        transaction(|| Database::default().clock())
+        transaction(|| DatabaseStore::default().clock())
     }
 
     fn known_streams(&self) -> Result<BTreeMap<StreamId, String>, TransactionError> {
-        transaction(|| Database::default().known_streams())
+        transaction(|| DatabaseStore::default().known_streams())
     }
 
     fn stream_name(&self, stream: StreamId) -> Result<Option<String>, TransactionError> {
@@ -69,35 +69,35 @@ impl Store for Transactions {
     }
 
     fn epoch_clock(&self, epoch: &Epoch) -> Result<Option<Clock>, TransactionError> {
-        transaction(|| Database::default().epoch_clock(epoch))
+        transaction(|| DatabaseStore::default().epoch_clock(epoch))
     }
 
     fn read(&self, query: &Query) -> Result<Page, TransactionError> {
-        transaction(|| Database::of_worker().read(query))
+        transaction(|| DatabaseStore::of_worker().read(query))
     }
 
     fn apply(&self, origin: &Origin, delivery: Delivery) -> Result<Vec<Verdict>, TransactionError> {
-        transaction(|| Database::default().apply(origin, delivery))
+        transaction(|| DatabaseStore::default().apply(origin, delivery))
     }
 
     fn stage(&self, origin: &Origin, stage: Stage) -> Result<(), TransactionError> {
-        transaction(|| Database::default().stage(origin, stage))
+        transaction(|| DatabaseStore::default().stage(origin, stage))
     }
 
     fn transfers(&self, peer: &str) -> Result<Option<Transfers>, TransactionError> {
-        transaction(|| Database::default().transfers(peer))
+        transaction(|| DatabaseStore::default().transfers(peer))
     }
 
     fn note_transfer(&self, peer: &str, change: Change) -> Result<(), TransactionError> {
-        transaction(|| Database::default().note_transfer(peer, change))
+        transaction(|| DatabaseStore::default().note_transfer(peer, change))
     }
 
     fn next_bundle_number(&self) -> Result<u64, TransactionError> {
-        transaction(|| Database::default().next_bundle_number())
+        transaction(|| DatabaseStore::default().next_bundle_number())
     }
 
     fn own_keys(&self) -> Result<Option<OwnKeys>, TransactionError> {
-        with_keys(|| Database::default().own_keys())
+        with_keys(|| DatabaseStore::default().own_keys())
     }
 
     fn tls(&self) -> Option<&dyn Provider> {
@@ -105,19 +105,19 @@ impl Store for Transactions {
     }
 
     fn speaks_tls(&self, peer: &str) -> Result<bool, TransactionError> {
-        transaction(|| Database::default().speaks_tls(peer))
+        transaction(|| DatabaseStore::default().speaks_tls(peer))
     }
 
     fn admit(&self, visitor: &PeerIdentity) -> Result<Result<Admitted, Denial>, TransactionError> {
-        with_keys(|| Database::default().admit(visitor))
+        with_keys(|| DatabaseStore::default().admit(visitor))
     }
 
     fn recipient(&self, peer: &str, expected: Option<Expected>) -> Result<Result<Recipient, Denial>, TransactionError> {
-        transaction(|| Database::default().recipient(peer, expected))
+        transaction(|| DatabaseStore::default().recipient(peer, expected))
     }
 
     fn recovery(&self, peer: &str, accept: Accept) -> Result<Recovery, TransactionError> {
-        transaction(|| Database::default().recovery(peer, accept))
+        transaction(|| DatabaseStore::default().recovery(peer, accept))
     }
 
     fn trust_generation(&self) -> Result<u64, TransactionError> {
@@ -125,19 +125,19 @@ impl Store for Transactions {
     }
 
     fn announcement(&self) -> Result<Option<Announcement>, TransactionError> {
-        transaction(|| Database::default().announcement())
+        transaction(|| DatabaseStore::default().announcement())
     }
 
     fn windows(&self) -> Result<Vec<Window>, TransactionError> {
-        transaction(|| Database::default().windows())
+        transaction(|| DatabaseStore::default().windows())
     }
 
     fn signing_key(&self) -> Result<Option<SigningKey>, TransactionError> {
-        with_keys(|| Database::default().signing_key())
+        with_keys(|| DatabaseStore::default().signing_key())
     }
 
     fn sign(&self, signer: &mut Signer, page: &Page) -> Result<(), TransactionError> {
-        transaction(|| Database::default().sign(signer, page))
+        transaction(|| DatabaseStore::default().sign(signer, page))
     }
 
     /// The configurations of this site's links leave those streams out already.
@@ -156,27 +156,27 @@ impl Store for Transactions {
 
 impl Reporter<TransactionError> for Transactions {
     fn now_ms(&self) -> u64 {
-        Database::default().now_ms()
+        DatabaseStore::default().now_ms()
     }
 
     fn own_report(&self) -> Result<Option<Report>, TransactionError> {
         let lasts = |last: &Report| self.now_ms().abs_diff(last.now_ms) < last.peers.len() as u64 * REPORT_LASTS_MS;
         if !self.report.borrow().as_ref().is_some_and(lasts) {
-            self.report.replace(transaction(|| Database::default().own_report())?);
+            self.report.replace(transaction(|| DatabaseStore::default().own_report())?);
         }
         Ok(self.report.borrow().clone())
     }
 
     fn held_reports(&self, site: Option<SiteId>) -> Result<Vec<HeldReport>, TransactionError> {
-        transaction(|| Database::default().held_reports(site))
+        transaction(|| DatabaseStore::default().held_reports(site))
     }
 
     fn keep_reports(&self, reports: &[HeldReport]) -> Result<(), TransactionError> {
-        transaction(|| Database::default().keep_reports(reports))
+        transaction(|| DatabaseStore::default().keep_reports(reports))
     }
 
     fn known_keys(&self) -> Result<BTreeMap<SiteId, Key>, TransactionError> {
-        with_keys(|| Database::default().known_keys())
+        with_keys(|| DatabaseStore::default().known_keys())
     }
 }
 

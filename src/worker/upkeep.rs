@@ -56,7 +56,7 @@ impl Upkeep {
     }
 
     /// Does the work that is due.
-    pub fn run_due(&mut self, mine: &shared::Database) -> Result<()> {
+    pub fn run_due(&mut self, mine: &shared::DatabaseSlot) -> Result<()> {
         for (site, key) in mine.take_refused_keys().into_iter() {
             chore("note a refused key", || keyring::decide(|keys| gundb_trust::refused_key(keys, site, key)))?;
         }

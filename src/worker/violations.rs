@@ -7,7 +7,7 @@
 use crate::catalog;
 use crate::error::Result;
 use crate::replication;
-use crate::state::shared::Database;
+use crate::state::shared::DatabaseSlot;
 use crate::worker::transaction::transaction;
 use gundb_core::apply::Problem;
 use gundb_transport::supervisor::VIOLATIONS_MAX;
@@ -16,7 +16,7 @@ use uuid::Uuid;
 
 /// Records violations of peers that connect to this site, and the errors that have ended their sessions. Their own
 /// transactions cannot, because they are rolled back.
-pub fn note(mine: &Database) -> Result<()> {
+pub fn note(mine: &DatabaseSlot) -> Result<()> {
     for ((role, site, why), pid) in mine.take_failures().into_iter() {
         let site = Uuid::from_bytes(site).to_string();
         transaction(|| catalog::record_failure(&site, &catalog::role_name(role.into())?, pid, &why.text()))?;

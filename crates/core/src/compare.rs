@@ -139,7 +139,7 @@ pub struct Report {
 
 /// Result for a stream or a view.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Outcome {
+pub enum Agreement {
     /// Equal, as far as both sites have it.
     Equal,
     /// Different.
@@ -154,16 +154,16 @@ pub enum Outcome {
     NotExchanged,
 }
 
-impl Outcome {
+impl Agreement {
     /// Returns the text for reports.
     pub fn name(self) -> &'static str {
         match self {
-            Outcome::Equal => "equal",
-            Outcome::Differs => "differs",
-            Outcome::Dropped => "dropped",
-            Outcome::OnlyHere => "only here",
-            Outcome::OnlyThere => "only there",
-            Outcome::NotExchanged => "not exchanged",
+            Agreement::Equal => "equal",
+            Agreement::Differs => "differs",
+            Agreement::Dropped => "dropped",
+            Agreement::OnlyHere => "only here",
+            Agreement::OnlyThere => "only there",
+            Agreement::NotExchanged => "not exchanged",
         }
     }
 }
@@ -172,7 +172,7 @@ impl Outcome {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StreamReport {
     /// Result at the events that both sites hold.
-    pub outcome: Outcome,
+    pub outcome: Agreement,
     /// The first dot, by site, lane and seq, that differs, or that one site lacks though it holds later ones of the
     /// lane.
     pub differs_at: Option<Dot>,
@@ -191,8 +191,8 @@ pub struct StreamReport {
 /// Result for a view's definition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ViewReport {
-    /// Result for the definitions; never [`Outcome::NotExchanged`].
-    pub outcome: Outcome,
+    /// Result for the definitions; never [`Agreement::NotExchanged`].
+    pub outcome: Agreement,
     /// Digests of the definitions.
     pub digests: (HeldDigest, HeldDigest),
     /// The streams that the views are made of.
@@ -275,7 +275,7 @@ impl Comparison {
 
     fn stream(&self, name: &str, common: u64, here: (u64, Option<Dot>), there: (u64, Option<Dot>)) -> StreamReport {
         let mut report = StreamReport {
-            outcome: Outcome::Equal,
+            outcome: Agreement::Equal,
             differs_at: None,
             common,
             beyond: (here.0, there.0),
@@ -285,20 +285,20 @@ impl Comparison {
         };
         let Some(search) = self.searches.get(name) else {
             report.outcome = match (self.mine.streams.get(name), self.theirs.streams.get(name)) {
-                (Some(_), None) => Outcome::OnlyHere,
-                (None, _) => Outcome::OnlyThere,
-                (Some(_), Some(_)) => Outcome::NotExchanged,
+                (Some(_), None) => Agreement::OnlyHere,
+                (None, _) => Agreement::OnlyThere,
+                (Some(_), Some(_)) => Agreement::NotExchanged,
             };
             return report;
         };
         report.digests = search.digests.unwrap_or_default();
         (report.outcome, report.differs_at, report.detail) = match search.found {
-            Found::Nothing => (Outcome::Equal, None, None),
+            Found::Nothing => (Agreement::Equal, None, None),
             Found::Other(dot) => {
-                (Outcome::Differs, Some(dot), Some("the sites hold different events at this place: a fork"))
+                (Agreement::Differs, Some(dot), Some("the sites hold different events at this place: a fork"))
             }
             Found::NotHere(dot) => (
-                Outcome::Differs,
+                Agreement::Differs,
                 Some(dot),
                 Some(
                     "this site lacks the event, but holds later ones of its lane; unless retention has dropped it, check \
@@ -306,14 +306,16 @@ impl Comparison {
                 ),
             ),
             Found::NotThere(dot) => (
-                Outcome::Differs,
+                Agreement::Differs,
                 Some(dot),
                 Some(
                     "the peer lacks the event, but holds later ones of its lane; unless retention has dropped it, check \
                      the peer with SELECT * FROM gundb.verify();",
                 ),
             ),
-            Found::Changed => (Outcome::Differs, None, Some("the stream changed during the comparison; compare again")),
+            Found::Changed => {
+                (Agreement::Differs, None, Some("the stream changed during the comparison; compare again"))
+            }
         };
         report
     }
@@ -327,12 +329,12 @@ impl Comparison {
         report.common = report.common.saturating_sub(by_either);
         report.beyond = (report.beyond.0.saturating_add(only_here), report.beyond.1.saturating_add(only_there));
         let (outcome, detail) = match (only_here, only_there) {
-            _ if report.outcome != Outcome::Equal => return report,
+            _ if report.outcome != Agreement::Equal => return report,
             (0, 0) if self.theirs.holes.is_some() => return report,
-            (0, 0) => (Outcome::Equal, "the peer's version does not tell whether it has dropped events"),
-            (0, _) => (Outcome::Dropped, "this site has dropped events that the peer holds"),
-            (_, 0) => (Outcome::Dropped, "the peer has dropped events that this site holds"),
-            _ => (Outcome::Dropped, "each site has dropped events that the other holds"),
+            (0, 0) => (Agreement::Equal, "the peer's version does not tell whether it has dropped events"),
+            (0, _) => (Agreement::Dropped, "this site has dropped events that the peer holds"),
+            (_, 0) => (Agreement::Dropped, "the peer has dropped events that this site holds"),
+            _ => (Agreement::Dropped, "each site has dropped events that the other holds"),
         };
         StreamReport { outcome, detail: Some(detail), ..report }
     }
@@ -340,10 +342,10 @@ impl Comparison {
     fn view(&self, name: &str) -> Option<ViewReport> {
         let (mine, theirs) = (self.mine.views.get(name), self.theirs.views.get(name));
         let outcome = match (mine, theirs) {
-            (Some(mine), Some(theirs)) if mine == theirs => Outcome::Equal,
-            (Some(_), Some(_)) => Outcome::Differs,
-            (Some(_), None) => Outcome::OnlyHere,
-            (None, Some(_)) => Outcome::OnlyThere,
+            (Some(mine), Some(theirs)) if mine == theirs => Agreement::Equal,
+            (Some(_), Some(_)) => Agreement::Differs,
+            (Some(_), None) => Agreement::OnlyHere,
+            (None, Some(_)) => Agreement::OnlyThere,
             (None, None) => return None,
         };
         let digest = |view: Option<&ViewDefinition>| view.map(|view| view.digest);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use gundb_core::bundle::{
     WireError, WireLimits, decode_answer, decode_question, encode_answer, encode_question, inspect,
 };
-use gundb_core::compare::{Answer, Comparison, HeldDigest, Inventory, Outcome, Question, Report, ViewDefinition};
+use gundb_core::compare::{Agreement, Answer, Comparison, HeldDigest, Inventory, Question, Report, ViewDefinition};
 use gundb_core::{Chain, Clock, Dot, Lane, Run, SiteId, StreamId, digest};
 use proptest::prelude::*;
 use uuid::Uuid;
@@ -106,7 +106,7 @@ fn events_in_flight_are_not_a_difference() {
     there.write("moves", 2, [7]);
     let (report, questions) = compare(&here, &there);
     let stream = &report.streams["moves"];
-    assert_eq!((stream.outcome, stream.common, stream.beyond, questions), (Outcome::Equal, 3, (3, 1), 2));
+    assert_eq!((stream.outcome, stream.common, stream.beyond, questions), (Agreement::Equal, 3, (3, 1), 2));
     assert_eq!(stream.first_beyond.0.map(|dot| dot.seq), Some(4));
     assert_eq!(stream.first_beyond.1.map(|dot| (dot.lane.number(), dot.seq)), Some((2, 1)));
     assert_eq!(stream.digests.0, stream.digests.1);
@@ -157,7 +157,7 @@ fn the_first_event_of_a_fork_is_found_in_few_questions() {
         }
     }
     let (report, questions) = compare(&here, &there);
-    let differing = report.streams.iter().filter(|(_, stream)| stream.outcome != Outcome::Equal);
+    let differing = report.streams.iter().filter(|(_, stream)| stream.outcome != Agreement::Equal);
     let differing = differing.map(|(name, stream)| (name.as_str(), stream.differs_at)).collect::<Vec<_>>();
     assert_eq!(differing, [("s7", first_difference(&here, &there, "s7"))]);
     assert!(questions <= 8, "{questions} questions");
@@ -212,7 +212,7 @@ proptest! {
             let found = &report.streams[name];
             let expected = first_difference(&here, &there, name);
             prop_assert_eq!(found.differs_at, expected);
-            prop_assert_eq!(found.outcome == Outcome::Differs, expected.is_some());
+            prop_assert_eq!(found.outcome == Agreement::Differs, expected.is_some());
         }
     }
 }

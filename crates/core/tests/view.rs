@@ -3,7 +3,7 @@
 
 use crate::strategies::{cases, site};
 use gundb_core::fold::*;
-use gundb_core::view::Step;
+use gundb_core::view::PathSegment;
 use gundb_core::view::*;
 use gundb_core::*;
 use proptest::prelude::*;
@@ -332,8 +332,8 @@ proptest! {
 
     #[test]
     fn path_text_round_trips(names in proptest::collection::vec("[a-z]{0,3}|\\PC{0,4}", 1..4), index in any::<u16>(), negated in any::<bool>()) {
-        let mut steps: Vec<Step> = names.into_iter().map(Step::Name).collect();
-        steps.insert(1, Step::Index(index.into()));
+        let mut steps: Vec<PathSegment> = names.into_iter().map(PathSegment::Name).collect();
+        steps.insert(1, PathSegment::Index(index.into()));
         for root in [Root::Data, Root::Meta] {
             let path = Path { negated, root, steps: steps.clone() };
             prop_assert_eq!(path.to_string().parse::<Path>(), Ok(path));

@@ -5,7 +5,7 @@ use gundb_core::health::{Code, Problem};
 use gundb_core::retention::RetainedLog;
 use gundb_core::sync::filter::system_stream;
 use gundb_core::tracked::{ADD, INSERTED, Layout, TABLE_TRACKED};
-use gundb_core::view::{Column, Literal, Root, Source, Step, Test, View};
+use gundb_core::view::{Column, Literal, PathSegment, Root, Source, Test, View};
 use gundb_core::{Dot, Event, Hlc, StreamId};
 
 use crate::scopes::Groups;
@@ -100,8 +100,8 @@ fn reads(column: &Column, property: &str) -> bool {
     let Some(Source::Path(path)) = column.value.as_ref().and_then(|value| value.of(INSERTED)) else { return false };
     path.root == Root::Data
         && match path.steps.as_slice() {
-            [Step::Name(name)] => name == property,
-            [Step::Name(add), Step::Name(name)] => add == ADD && name == property,
+            [PathSegment::Name(name)] => name == property,
+            [PathSegment::Name(add), PathSegment::Name(name)] => add == ADD && name == property,
             _ => false,
         }
 }

@@ -7,7 +7,7 @@ use crate::pg::relation::attribute;
 use crate::tracking::capture::all_rows::with_relation;
 use crate::tracking::table::declarations::Choices;
 use crate::tracking::table::{self, Tracked};
-use gundb_core::health::Step;
+use gundb_core::health::Remedy;
 use gundb_core::tracked::{Joiner, Layouts, Stage};
 use pgrx::pg_sys::Oid;
 
@@ -37,11 +37,11 @@ pub fn arguments_among(table: Oid, stream: &str, layouts: &Layouts, blank: Optio
 }
 
 /// Returns the ways out of a doubt about the columns of a table.
-pub fn remedy(label: &str) -> Step {
+pub fn remedy(label: &str) -> Remedy {
     let text = "Run the same migrations here as at one of the other sites, or these at one of them. If the columns are \
                 not the same, say so:";
     let command = format!("SELECT gundb.track_table_with({}, theirs => true);", crate::catalog::quote_literal(label));
-    Step { text: text.to_owned(), command: Some(command) }
+    Remedy { text: text.to_owned(), command: Some(command) }
 }
 
 /// Returns the doubt that keeps a blank copy from joining, if there is one.

@@ -17,7 +17,7 @@ use crate::tracking::merge::holders::Holder;
 use crate::tracking::merge::job::Job;
 use crate::tracking::merge::made_up;
 use crate::tracking::merge::queue::{self, Blocker, Obstacle, Queue};
-use crate::tracking::merge::row::{self, Lack, Outcome};
+use crate::tracking::merge::row::{self, Lack, RowResult};
 use crate::tracking::merge::swap::{self, Unindexed};
 use crate::tracking::merge::target::Triggers;
 use crate::tracking::merge::writer::{Found, Writer, with_writer};
@@ -320,13 +320,13 @@ impl<'a> Batch<'a> {
         file(tracked.table, &core::mem::take(&mut self.late))
     }
 
-    fn attempt(&self, jobs: &[Job]) -> Result<core::result::Result<Vec<Outcome>, AttemptError>> {
+    fn attempt(&self, jobs: &[Job]) -> Result<core::result::Result<Vec<RowResult>, AttemptError>> {
         self.writing(|writer| {
             let write = |job: &Job| {
                 let write = |writer: &mut Writer| {
                     row::write(writer, self.histories, &job.key, job.lack(), job.values.as_deref())
                 };
-                self.while_busy(writer, &job.key, write, |outcome| matches!(outcome, Outcome::Busy))
+                self.while_busy(writer, &job.key, write, |outcome| matches!(outcome, RowResult::Busy))
             };
             // SAFETY: only triggers begin subtransactions here, and they do not use these histories.
             unsafe { self.histories.with_open_scan(|| jobs.iter().map(write).collect()) }
@@ -341,12 +341,12 @@ impl<'a> Batch<'a> {
         }
     }
 
-    fn note(&mut self, job: Job<'a>, outcome: Outcome) -> Result<()> {
-        if matches!(outcome, Outcome::Written { is_contested: true, .. }) {
+    fn note(&mut self, job: Job<'a>, outcome: RowResult) -> Result<()> {
+        if matches!(outcome, RowResult::Written { is_contested: true, .. }) {
             self.contested.entry(job.arrived().map(|arrived| arrived.since)).or_default().push(job.key.clone());
         }
         match outcome {
-            Outcome::Written { apart: Some(site), .. } => {
+            RowResult::Written { apart: Some(site), .. } => {
                 if let Entry::Vacant(entry) = self.apart.entry(site) {
                     let name = catalog::name_of_site(&site)?;
                     let reason = format!("the table was begun separately here and at {name}; see gundb.health");
@@ -354,29 +354,29 @@ impl<'a> Batch<'a> {
                 }
                 return self.put_off(job, self.apart[&site].clone());
             }
-            Outcome::Written { is_made_up: true, .. } => match &mut self.made_up {
+            RowResult::Written { is_made_up: true, .. } => match &mut self.made_up {
                 Some(keys) => keys.push(job.key),
                 None => return self.put_off(job, made_up::reason()),
             },
-            Outcome::Written { is_long, .. } => {
+            RowResult::Written { is_long, .. } => {
                 // With other events as the new ones, a large value could make the history count as long.
                 let is_done = is_long || job.listed.is_some() || job.arrived().is_none() && job.late.is_some();
                 self.done.extend(is_done.then_some(job.key));
             }
-            Outcome::Busy => {
+            RowResult::Busy => {
                 let lacks = job.arrived().map(|arrived| arrived.firsts(self.histories.stream.id));
                 return self
                     .put_off(Job { late: job.late.map(|late| Lateness { lacks, ..late }), ..job }, locked("row"));
             }
-            Outcome::Unplaced => {
+            RowResult::Unplaced => {
                 let reason = "no partition takes the row; create or attach one".to_owned();
                 return self.put_off(job, AttemptError::new(state::CHECK, reason));
             }
-            Outcome::Taken => {
+            RowResult::Taken => {
                 let reason = "a row of another scope has its key; delete or change one at a site of its own".to_owned();
                 return self.put_off(job, AttemptError::new(state::UNIQUE, reason));
             }
-            Outcome::Blocked(holders) => {
+            RowResult::Blocked(holders) => {
                 self.blocked.insert(job.key.clone(), (Job { lack: Lack::Anything, listed: None, ..job }, holders));
             }
         }
@@ -430,7 +430,7 @@ impl<'a> Batch<'a> {
         })?;
         for Unindexed { key, apart, .. } in swapped.unwrap_or_default() {
             if let Some((job, _)) = self.blocked.remove(&key) {
-                self.note(job, Outcome::Written { is_long: false, apart, is_contested: true, is_made_up: false })?;
+                self.note(job, RowResult::Written { is_long: false, apart, is_contested: true, is_made_up: false })?;
             }
         }
         Ok(())

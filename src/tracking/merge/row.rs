@@ -79,7 +79,7 @@ pub struct Wanted {
     pub is_made_up: bool,
 }
 
-pub enum Outcome {
+pub enum RowResult {
     Written {
         is_long: bool,
         apart: Option<SiteId>,
@@ -102,15 +102,15 @@ pub fn write(
     key: &str,
     lack: Lack,
     values: Option<&[(String, Json)]>,
-) -> Result<Outcome> {
+) -> Result<RowResult> {
     let key_row = writer.key_row(key)?;
     if !matches!(writer.placement, Placement::In(_)) {
-        return without_row(histories, key, (writer.placement == Placement::Nowhere).then_some(Outcome::Unplaced));
+        return without_row(histories, key, (writer.placement == Placement::Nowhere).then_some(RowResult::Unplaced));
     }
     let found = writer.find(&key_row)?;
     match found {
-        Found::Busy => return Ok(Outcome::Busy),
-        Found::Foreign => return without_row(histories, key, Some(Outcome::Taken)),
+        Found::Busy => return Ok(RowResult::Busy),
+        Found::Foreign => return without_row(histories, key, Some(RowResult::Taken)),
         Found::Nothing | Found::Row => {}
     }
     let is_informed = |arrived: &Arrived| {
@@ -130,7 +130,7 @@ pub fn write(
         }
         _ => wanted(writer, histories, key, &key_row, lack)?,
     };
-    let written = Outcome::Written { is_long, apart, is_contested, is_made_up };
+    let written = RowResult::Written { is_long, apart, is_contested, is_made_up };
     if matches!(lack, Lack::Columns(_)) && (row.is_none() || found == Found::Nothing) {
         return Ok(written);
     }
@@ -142,7 +142,7 @@ pub fn write(
             }
             Found::Nothing if writer.find(&key_row)? == Found::Nothing => Ok(written),
             // A scan can miss a row whose update commits meanwhile, hence the second look.
-            _ => Ok(Outcome::Busy),
+            _ => Ok(RowResult::Busy),
         };
     };
     let tracked = writer.tracked;
@@ -160,24 +160,24 @@ pub fn write(
     if tracked.unique_constraints().any(|constraint| is_concerned(&constraint)) {
         let holders = writer.holders(tracked.unique_constraints().filter(is_concerned))?;
         if holders.iter().any(|holder| holder.is_busy) || !writer.lock_fully()? {
-            return Ok(Outcome::Busy);
+            return Ok(RowResult::Busy);
         }
         if !holders.is_empty() {
-            return writer.check().map(|()| Outcome::Blocked(holders));
+            return writer.check().map(|()| RowResult::Blocked(holders));
         }
     }
     writer.write(&row).map(|()| written)
 }
 
 /// Returns the outcome for a key whose row the table cannot show. Its conflicts are listed all the same.
-fn without_row(histories: &Histories, key: &str, late: Option<Outcome>) -> Result<Outcome> {
+fn without_row(histories: &Histories, key: &str, late: Option<RowResult>) -> Result<RowResult> {
     let changes = histories.changes(key)?;
     let is_long = changes.len() >= LONG_HISTORY;
     let is_contested = histories.are_contested(None, changes.iter());
     let apart = apart_in(histories, &changes);
     let late = late.filter(|_| histories.history(changes).row().is_some());
     histories.check()?;
-    Ok(late.unwrap_or(Outcome::Written { is_long, apart, is_contested, is_made_up: false }))
+    Ok(late.unwrap_or(RowResult::Written { is_long, apart, is_contested, is_made_up: false }))
 }
 
 /// Returns the row that a key should have, made of the one that the writer has found.

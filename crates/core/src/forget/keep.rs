@@ -5,7 +5,7 @@ use crate::Event;
 use crate::json::{Json, Object};
 use crate::tracked::ADD;
 use crate::upcast::Upcasts;
-use crate::view::{self, Path, Root, Step, View};
+use crate::view::{self, Path, PathSegment, Root, View};
 
 /// Stands between a path and the only event type to which it applies.
 const OF_TYPE: &str = " of ";
@@ -40,8 +40,9 @@ impl Keep {
             return Err(ForgetError::WholeRows);
         }
         let path = |steps| Path { negated: false, root: Root::Data, steps };
-        let values = Keep::new(names.iter().map(|name| path(vec![Step::Name(name.clone())])).collect());
-        Ok(values.with(None, |value| vec![path([vec![Step::Name(ADD.to_owned())], value.steps.clone()].concat())]))
+        let values = Keep::new(names.iter().map(|name| path(vec![PathSegment::Name(name.clone())])).collect());
+        Ok(values
+            .with(None, |value| vec![path([vec![PathSegment::Name(ADD.to_owned())], value.steps.clone()].concat())]))
     }
 
     /// Adds the places at which stored events have the values that readers see at the paths. Fails if more would stay
@@ -51,7 +52,7 @@ impl Keep {
             self = self.with(Some(kind), |path| upcasts.stored_paths(Some(kind), path));
             let stored = |given| upcasts.stored_paths(Some(kind), given).into_iter().map(move |path| (given, path));
             let stored = self.given.iter().filter(|path| path.root == Root::Data).flat_map(stored).collect::<Vec<_>>();
-            let is_kept = |steps: &[Step]| stored.iter().any(|(_, path)| steps.starts_with(&path.steps));
+            let is_kept = |steps: &[PathSegment]| stored.iter().any(|(_, path)| steps.starts_with(&path.steps));
             for (from, _) in upcasts.removals(kind).filter(|(_, to)| !to.is_some_and(is_kept)) {
                 let contains = |path: &Path| from.len() > path.steps.len() && from.starts_with(&path.steps);
                 if let Some((given, _)) = stored.iter().find(|(_, path)| contains(path)) {
@@ -165,7 +166,7 @@ fn path(text: &str) -> Result<Path, String> {
     let path = text.parse::<Path>().map_err(|error| error.to_string())?;
     match path.root {
         _ if path.negated => Err("a value stays as it is, so the path cannot have a sign".to_owned()),
-        _ if path.steps.iter().any(|step| matches!(step, Step::Index(_))) => {
+        _ if path.steps.iter().any(|step| matches!(step, PathSegment::Index(_))) => {
             Err("an array stays as a whole or not at all".to_owned())
         }
         Root::Data | Root::Meta | Root::Key => Ok(path),
@@ -174,14 +175,14 @@ fn path(text: &str) -> Result<Path, String> {
     }
 }
 
-fn kept(object: &Object, paths: &[&[Step]]) -> Object {
+fn kept(object: &Object, paths: &[&[PathSegment]]) -> Object {
     if paths.iter().any(|steps| steps.is_empty()) {
         return object.clone();
     }
     let member = |(name, value): &(String, Json)| {
         let steps = paths.iter().filter_map(|steps| steps.split_first());
-        let here = steps.filter(|(first, _)| matches!(first, Step::Name(first) if first == name));
-        let below: Vec<&[Step]> = here.map(|(_, rest)| rest).collect();
+        let here = steps.filter(|(first, _)| matches!(first, PathSegment::Name(first) if first == name));
+        let below: Vec<&[PathSegment]> = here.map(|(_, rest)| rest).collect();
         let value = match value {
             _ if below.iter().any(|steps| steps.is_empty()) => value.clone(),
             Json::Object(inner) if !below.is_empty() => {

@@ -22,4 +22,4 @@ pub use check::Check;
 pub use code::Code;
 pub use facts::{ConsumerFacts, Facts};
 pub use finding::Finding;
-pub use problem::{Problem, Status, Step, Tool};
+pub use problem::{Problem, Remedy, Status, Tool};

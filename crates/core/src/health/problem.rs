@@ -73,12 +73,12 @@ pub struct Problem {
     pub message: String,
     /// Advice for a person, in order.
     #[serde(default)]
-    pub steps: Vec<Step>,
+    pub steps: Vec<Remedy>,
 }
 
 /// One piece of advice.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Step {
+pub struct Remedy {
     /// Sentences, or the words that lead to the command.
     pub text: String,
     /// SQL that ends with a semicolon, or a command line.
@@ -152,24 +152,24 @@ impl Problem {
     /// Adds a step without a command.
     #[must_use]
     pub fn advise(mut self, text: impl Into<String>) -> Problem {
-        self.steps.push(Step { text: text.into(), command: None });
+        self.steps.push(Remedy { text: text.into(), command: None });
         self
     }
 
     /// Adds a step with a command.
     #[must_use]
     pub fn command(mut self, text: impl Into<String>, command: impl Into<String>) -> Problem {
-        self.steps.push(Step { text: text.into(), command: Some(command.into()) });
+        self.steps.push(Remedy { text: text.into(), command: Some(command.into()) });
         self
     }
 
     /// Returns all steps as one text.
     pub fn advice(&self) -> String {
-        Vec::from_iter(self.steps.iter().map(Step::to_string)).join(" ")
+        Vec::from_iter(self.steps.iter().map(Remedy::to_string)).join(" ")
     }
 }
 
-impl core::fmt::Display for Step {
+impl core::fmt::Display for Remedy {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
         match &self.command {
             None => f.write_str(&self.text),

@@ -17,7 +17,7 @@ use crate::fold::{Causality, EventPosition, REVERTED};
 use crate::hlc::Hlc;
 use crate::id::SiteId;
 use crate::json::{Json, Object};
-use crate::view::{Document, Step};
+use crate::view::{Document, PathSegment};
 
 /// A change of a row.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -103,7 +103,7 @@ impl Change {
         data: Option<Vec<(String, Json)>>,
         meta: Option<&dyn Document>,
     ) -> Change {
-        let member = |name: &str| meta?.at(&[Step::Name(name.to_owned())]);
+        let member = |name: &str| meta?.at(&[PathSegment::Name(name.to_owned())]);
         let clash = member(CLASH).and_then(|json| Clash::read(&json)).map(Box::new);
         let write = |action: fn(Write) -> Action| Write::read(data).map_or_else(Action::Invalid, action);
         let carried = meta.filter(|_| kind == CARRIED).and_then(Carried::read).map(Box::new);

@@ -10,7 +10,7 @@ use uuid::Uuid;
 use super::{CARRIED, CARRIES, INSERTED};
 use crate::fold::EventPosition;
 use crate::json::{Json, Limits, Object};
-use crate::view::{Document, Step};
+use crate::view::{Document, PathSegment};
 use crate::{Clock, Dot, Event, Hlc, SiteId, StreamId, as_text};
 
 /// Minimum of new events that a cut covers for each row that it carries. So cuts add at most a quarter to the events.
@@ -120,7 +120,7 @@ impl Cut {
 impl Carried {
     /// Reads the meta of an event of type [`CARRIED`]. None if the event was forgotten.
     pub fn read(meta: &dyn Document) -> Option<Carried> {
-        let json = meta.at(&[Step::Name(CARRIES.to_owned())])?;
+        let json = meta.at(&[PathSegment::Name(CARRIES.to_owned())])?;
         let Json::Object(object) = &*json else { return None };
         let text = |name| if let Json::String(text) = object.get(name)? { Some(text.as_str()) } else { None };
         let inserts = text("inserts")?.split(',').map(position).collect::<Option<Vec<_>>>()?;

@@ -12,7 +12,7 @@ use super::row::{Fold, number};
 use super::{BECAME, MOVED};
 use crate::decimal::Decimal;
 use crate::fold::{Causality, revert_id};
-use crate::view::{Document, Step};
+use crate::view::{Document, PathSegment};
 
 /// The way in which a deleted row goes on.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -25,7 +25,7 @@ pub enum Departure {
 
 impl Departure {
     pub(super) fn read(meta: &dyn Document) -> Option<Departure> {
-        let member = |name: &str| meta.at(&[Step::Name(name.to_owned())]);
+        let member = |name: &str| meta.at(&[PathSegment::Name(name.to_owned())]);
         let key = member(BECAME).and_then(|json| Some(Departure::Key(text(&json)?.into())));
         key.or_else(|| member(MOVED).map(|_| Departure::Scope))
     }

@@ -105,7 +105,7 @@ pub struct TableFacts {
 
 /// The next step for a table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum TrackingAction {
     /// Leave it tracked.
     Keep,
     /// Leave it untracked.
@@ -120,16 +120,16 @@ pub enum Step {
 
 impl TableFacts {
     /// Returns the next step. A table that is local by default is joined if another site has chosen to track it.
-    pub fn step(self) -> Step {
+    pub fn step(self) -> TrackingAction {
         match self.tracking {
-            Tracking::Member => Step::Keep,
-            Tracking::Apart if self.is_skipped => Step::Keep,
-            _ if self.is_skipped => Step::StayLocal,
-            Tracking::Apart | Tracking::Shared => Step::Join,
-            _ if self.is_local => Step::StayLocal,
-            Tracking::Lapsed => Step::Join,
-            Tracking::New if self.may_begin => Step::Begin,
-            Tracking::New => Step::Wait,
+            Tracking::Member => TrackingAction::Keep,
+            Tracking::Apart if self.is_skipped => TrackingAction::Keep,
+            _ if self.is_skipped => TrackingAction::StayLocal,
+            Tracking::Apart | Tracking::Shared => TrackingAction::Join,
+            _ if self.is_local => TrackingAction::StayLocal,
+            Tracking::Lapsed => TrackingAction::Join,
+            Tracking::New if self.may_begin => TrackingAction::Begin,
+            Tracking::New => TrackingAction::Wait,
         }
     }
 }
@@ -177,7 +177,7 @@ mod tests {
             for bits in 0..8 {
                 let (is_skipped, is_local, may_begin) = (bits & 1 != 0, bits & 2 != 0, bits & 4 != 0);
                 let step = TableFacts { tracking, is_skipped, is_local, may_begin }.step();
-                assert_eq!(step == Step::Begin, tracking == Tracking::New && bits == 4);
+                assert_eq!(step == TrackingAction::Begin, tracking == Tracking::New && bits == 4);
             }
         }
     }

@@ -5,12 +5,12 @@ use std::borrow::Cow;
 
 use super::rule::{Rule, take};
 use crate::json::{Json, Object};
-use crate::view::{Document, Step};
+use crate::view::{Document, PathSegment};
 
 /// Rules that share top-level members of the data. Different groups do not affect each other.
 #[derive(Debug, Clone, Default)]
 pub(super) struct RuleGroup {
-    members: Vec<Step>,
+    members: Vec<PathSegment>,
     pub rules: Vec<Rule>,
 }
 
@@ -44,14 +44,14 @@ pub(super) struct UpcastDocument<'a> {
 }
 
 impl Document for UpcastDocument<'_> {
-    fn at(&self, steps: &[Step]) -> Option<Cow<'_, Json>> {
+    fn at(&self, steps: &[PathSegment]) -> Option<Cow<'_, Json>> {
         let Some(first) = steps.first() else { return super::whole(self.groups, self.stored).map(Cow::Owned) };
         let Some(group) = self.groups.iter().find(|group| group.members.contains(first)) else {
             return self.stored.at(steps);
         };
         let mut part = Object::default();
         for member in &group.members {
-            if let (Step::Name(name), Some(value)) = (member, self.stored.at(std::slice::from_ref(member))) {
+            if let (PathSegment::Name(name), Some(value)) = (member, self.stored.at(std::slice::from_ref(member))) {
                 part.insert_missing(name, || value.into_owned());
             }
         }
@@ -68,9 +68,9 @@ impl Document for UpcastDocument<'_> {
 }
 
 /// Returns the value at a path, and avoids a copy by removing it where that is possible.
-fn value_at(data: &mut Object, path: &[Step]) -> Option<Json> {
+fn value_at(data: &mut Object, path: &[PathSegment]) -> Option<Json> {
     take(data, path).or_else(|| match path {
-        [Step::Name(name), rest @ ..] => data.get(name)?.at(rest).map(Cow::into_owned),
+        [PathSegment::Name(name), rest @ ..] => data.get(name)?.at(rest).map(Cow::into_owned),
         _ => None,
     })
 }

@@ -6,7 +6,7 @@ use super::rule::{Action, Rule, overlap};
 use crate::datum::{DatumType, excerpt};
 use crate::json::{Json, JsonError, Limits};
 use crate::limits::TYPE_BYTES_MAX;
-use crate::view::{Path, Root, Step};
+use crate::view::{Path, PathSegment, Root};
 
 /// Maximum bytes of a mapping.
 const MAPPING_BYTES_MAX: usize = 64 << 10;
@@ -98,13 +98,13 @@ fn rule(json: &Json) -> Result<Rule, String> {
     }
 }
 
-fn steps(json: &Json) -> Result<Vec<Step>, String> {
+fn steps(json: &Json) -> Result<Vec<PathSegment>, String> {
     let invalid = |why: &str| format!("invalid path {}: {why}", excerpt(&json.to_string()));
     let Json::String(text) = json else { return Err(invalid("expected a string")) };
     let path = text.parse::<Path>().map_err(|why| invalid(&why.to_string()))?;
     if path.root != Root::Data || path.negated {
         Err(invalid("expected a path in the event's data, without @ or a sign"))
-    } else if path.steps.iter().any(|step| matches!(step, Step::Index(_))) {
+    } else if path.steps.iter().any(|step| matches!(step, PathSegment::Index(_))) {
         Err(invalid("elements of arrays cannot be changed"))
     } else if path.steps.len() > DEPTH_MAX {
         Err(invalid(&format!("it has more than {DEPTH_MAX} names")))
@@ -114,6 +114,6 @@ fn steps(json: &Json) -> Result<Vec<Step>, String> {
 }
 
 /// Returns a path for a message.
-pub(super) fn text(steps: &[Step]) -> String {
+pub(super) fn text(steps: &[PathSegment]) -> String {
     excerpt(&Path { negated: false, root: Root::Data, steps: steps.to_vec() }.to_string())
 }

@@ -24,7 +24,7 @@ use crate::fold::{Effect, EventPosition, FoldEvent, REVERTED};
 use crate::json::{Json, Limits};
 use crate::limits::TYPE_BYTES_MAX;
 use crate::tracked::{CARRIED, Carried, Cut, INSERTED, TABLE_TRACKED};
-use crate::view::{Document, EventView, Path, Reading, Root, Step, View};
+use crate::view::{Document, EventView, Path, PathSegment, Reading, Root, View};
 use document::{RuleGroup, UpcastDocument};
 pub use mapping::UpcastError;
 use rule::Rule;
@@ -252,7 +252,7 @@ impl Upcasts {
     }
 
     /// Returns each path that a rule for an event type empties, and where the value goes unless it is dropped.
-    pub fn removals(&self, kind: &str) -> impl Iterator<Item = (&[Step], Option<&[Step]>)> {
+    pub fn removals(&self, kind: &str) -> impl Iterator<Item = (&[PathSegment], Option<&[PathSegment]>)> {
         self.groups.get(kind).into_iter().flatten().flat_map(|group| &group.rules).filter_map(Rule::removal)
     }
 

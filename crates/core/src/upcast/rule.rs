@@ -4,18 +4,18 @@
 
 use crate::datum::DatumType;
 use crate::json::{Json, Limits, Object};
-use crate::view::Step;
+use crate::view::PathSegment;
 
 /// A rule. Its paths consist of names only; a rename is a move within one object.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Rule {
-    pub path: Vec<Step>,
+    pub path: Vec<PathSegment>,
     pub action: Action,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Action {
-    Move(Vec<Step>),
+    Move(Vec<PathSegment>),
     Default(Json),
     Drop,
     Convert(DatumType),
@@ -46,33 +46,33 @@ impl Rule {
         Some(())
     }
 
-    fn destination(&self) -> Option<&[Step]> {
+    fn destination(&self) -> Option<&[PathSegment]> {
         if let Action::Move(to) = &self.action { Some(to) } else { None }
     }
 
     /// Returns the path and the destination, if the rule moves or drops a value.
-    pub fn removal(&self) -> Option<(&[Step], Option<&[Step]>)> {
+    pub fn removal(&self) -> Option<(&[PathSegment], Option<&[PathSegment]>)> {
         matches!(self.action, Action::Move(_) | Action::Drop).then(|| (self.path.as_slice(), self.destination()))
     }
 
     /// Returns the top-level members that the rule reads or writes.
-    pub fn members(&self) -> impl Iterator<Item = &Step> {
-        self.path.first().into_iter().chain(self.destination().and_then(<[Step]>::first))
+    pub fn members(&self) -> impl Iterator<Item = &PathSegment> {
+        self.path.first().into_iter().chain(self.destination().and_then(<[PathSegment]>::first))
     }
 
     /// Returns the path to which the rule moves the value at a path.
-    pub fn destination_of(&self, path: &[Step]) -> Option<Vec<Step>> {
+    pub fn destination_of(&self, path: &[PathSegment]) -> Option<Vec<PathSegment>> {
         Some([self.destination()?, path.strip_prefix(self.path.as_slice())?].concat())
     }
 
     /// Returns the path from which the rule takes the value at a path, or a part of that value.
-    pub fn source_of(&self, path: &[Step]) -> Option<Vec<Step>> {
+    pub fn source_of(&self, path: &[PathSegment]) -> Option<Vec<PathSegment>> {
         let to = self.destination().filter(|to| overlap(to, path))?;
         Some([self.path.as_slice(), path.strip_prefix(to).unwrap_or_default()].concat())
     }
 
     /// Returns this rule's path if a later rule gives it a new meaning. This rule would then damage new events.
-    pub fn conflict_with(&self, later: &Rule) -> Option<&[Step]> {
+    pub fn conflict_with(&self, later: &Rule) -> Option<&[PathSegment]> {
         let conflicts = match (&self.action, &later.action) {
             (Action::Move(_) | Action::Drop, Action::Move(to)) => overlap(&self.path, to),
             (Action::Move(_) | Action::Drop, Action::Default(_)) => later.path.starts_with(&self.path),
@@ -84,21 +84,21 @@ impl Rule {
 }
 
 /// Returns whether one path is the other, or lies within it.
-pub(super) fn overlap(a: &[Step], b: &[Step]) -> bool {
+pub(super) fn overlap(a: &[PathSegment], b: &[PathSegment]) -> bool {
     a.starts_with(b) || b.starts_with(a)
 }
 
 /// Removes and returns the value at a path of names.
-pub(super) fn take(data: &mut Object, path: &[Step]) -> Option<Json> {
+pub(super) fn take(data: &mut Object, path: &[PathSegment]) -> Option<Json> {
     let (object, name) = parent(data, path)?;
     object.remove(name)
 }
 
 /// Returns the object in which a path ends, and the path's last name.
-fn parent<'d, 'p>(data: &'d mut Object, path: &'p [Step]) -> Option<(&'d mut Object, &'p str)> {
+fn parent<'d, 'p>(data: &'d mut Object, path: &'p [PathSegment]) -> Option<(&'d mut Object, &'p str)> {
     match path {
-        [Step::Name(name)] => Some((data, name)),
-        [Step::Name(name), rest @ ..] => match data.get_mut(name)? {
+        [PathSegment::Name(name)] => Some((data, name)),
+        [PathSegment::Name(name), rest @ ..] => match data.get_mut(name)? {
             Json::Object(inner) => parent(inner, rest),
             _ => None,
         },
@@ -107,9 +107,9 @@ fn parent<'d, 'p>(data: &'d mut Object, path: &'p [Step]) -> Option<(&'d mut Obj
 }
 
 /// Creates the object in which a path ends. Returns None if another value is in the way.
-fn create_parent(data: &mut Object, path: &[Step]) -> Option<()> {
+fn create_parent(data: &mut Object, path: &[PathSegment]) -> Option<()> {
     match path {
-        [Step::Name(name), rest @ ..] if !rest.is_empty() => {
+        [PathSegment::Name(name), rest @ ..] if !rest.is_empty() => {
             data.insert_missing(name, || Json::Object(Object::default()));
             match data.get_mut(name)? {
                 Json::Object(inner) => create_parent(inner, rest),

@@ -13,7 +13,7 @@ use super::columns::{Column, ColumnType, Columns, Selector, Source};
 use super::filter::Filter;
 use super::key::{Key, KeyPart, encode_key};
 use super::life::yielded_in;
-use super::path::{Document, EventView, Step};
+use super::path::{Document, EventView, PathSegment};
 use super::query::{self, Query, QueryError, Rules};
 use super::reading::{ReadError, Reading};
 use crate::crdt::{Crdt, CrdtTextError};
@@ -189,7 +189,7 @@ pub fn reverted_by(id: &Uuid, kind: &str, meta: &dyn Document) -> Option<Uuid> {
     if kind != REVERTED {
         return None;
     }
-    let first = [Step::Name("reverts".to_owned()), Step::Index(0)];
+    let first = [PathSegment::Name("reverts".to_owned()), PathSegment::Index(0)];
     let json = meta.at(&first)?;
     let Json::String(text) = &*json else { return None };
     text.parse().ok().filter(|of| revert_id(of) == *id)

@@ -4,7 +4,7 @@
 
 use super::columns::{Column, ColumnType, Selector, Source};
 use super::definition::{View, given_by};
-use super::path::{EventView, Path, Root, Step};
+use super::path::{EventView, Path, PathSegment, Root};
 use super::reading::ReadError;
 use crate::clock::Clock;
 use crate::datum::Datum;
@@ -49,7 +49,7 @@ impl View {
             let columns = columns.collect::<Result<_, _>>()?;
             LifeAction::Write { begins: is_in(&self.begins), kind: event.kind.to_owned(), columns }
         };
-        let seen = match event.meta.at(&[Step::Name(SEEN.to_owned())]).as_deref() {
+        let seen = match event.meta.at(&[PathSegment::Name(SEEN.to_owned())]).as_deref() {
             Some(Json::String(text)) => text.parse().unwrap_or_default(),
             _ => Clock::new(),
         };
@@ -62,7 +62,7 @@ pub(super) fn yielded_in(event: &EventView<'_>) -> Option<Clash> {
     if event.kind != YIELDED {
         return None;
     }
-    Clash::read(&*event.meta.at(&[Step::Name(CLASH.to_owned())])?)
+    Clash::read(&*event.meta.at(&[PathSegment::Name(CLASH.to_owned())])?)
 }
 
 impl Column {
@@ -87,7 +87,7 @@ impl Column {
         let mut replacements = Vec::new();
         for (kind, source) in sources {
             if let Some(path) = self.written_at(source)
-                && let Some(member @ Step::Name(name)) = path.steps.first()
+                && let Some(member @ PathSegment::Name(name)) = path.steps.first()
                 && (clash.undone.contains(name) || event.data.at(std::slice::from_ref(member)).is_some())
             {
                 let value = if clash.undone.contains(name) { None } else { self.written(path, event)? };
@@ -103,7 +103,9 @@ impl Column {
         let Source::Path(path @ Path { root: Root::Data, .. }) = source else { return None };
         match (self.fold, path.steps.as_slice()) {
             (Fold::Lww | Fold::Fww | Fold::Mv, _) => Some(path.clone()),
-            (Fold::Sum, [Step::Name(first), name]) if first == ADD => Some(Path { steps: vec![name.clone()], ..*path }),
+            (Fold::Sum, [PathSegment::Name(first), name]) if first == ADD => {
+                Some(Path { steps: vec![name.clone()], ..*path })
+            }
             _ => None,
         }
     }

@@ -12,7 +12,7 @@ use uuid::Uuid;
 use super::columns::{Column, Selector, Source};
 use super::definition::View;
 use super::ignored::{FURTHER_EVENTS, Ignored};
-use super::path::{EventView, Path, Root, Step};
+use super::path::{EventView, Path, PathSegment, Root};
 use super::reading::{Reading, RowEffect};
 use super::type_schemas::TypeSchemas;
 use super::undefined_types::OWN_PREFIX;
@@ -41,7 +41,7 @@ enum Slip {
     /// The type is near this one of the definition.
     Type(String),
     /// A property of the event is near one of the definition.
-    Property { parent: Vec<Step>, found: String, expected: String },
+    Property { parent: Vec<PathSegment>, found: String, expected: String },
     /// The definition names the type, and the event has nothing at any path for it. This is the first.
     NoValue(String),
 }
@@ -61,7 +61,7 @@ impl Misspelling {
         let kind = &self.kind;
         let slip = self.slip.as_ref().filter(|slip| match slip {
             Slip::Property { parent, found, expected } if schemas.defines(kind) => {
-                let steps = |name: &String| [parent.clone(), vec![Step::Name(name.clone())]].concat();
+                let steps = |name: &String| [parent.clone(), vec![PathSegment::Name(name.clone())]].concat();
                 schemas.confirms_slip(kind, &steps(expected), &steps(found))
             }
             _ => !schemas.defines(kind),
@@ -218,11 +218,13 @@ fn misspelt_property(view: &View, event: &EventView<'_>, path: &Path) -> Option<
         _ => return None,
     };
     let missing = (0..path.steps.len()).find(|at| path.steps.get(..=*at).and_then(|to| document.at(to)).is_none())?;
-    let (parent, [Step::Name(expected), ..]) = path.steps.split_at(missing) else { return None };
+    let (parent, [PathSegment::Name(expected), ..]) = path.steps.split_at(missing) else { return None };
     let is_read = |name: &str| {
         let of_columns = view.columns.0.iter().flat_map(|column| paths_of(column, event.kind));
         let mut paths = of_columns.chain(paths_of_key(view));
-        paths.any(|other| matches!(other.steps.strip_prefix(parent), Some([Step::Name(read), ..]) if read == name))
+        paths.any(
+            |other| matches!(other.steps.strip_prefix(parent), Some([PathSegment::Name(read), ..]) if read == name),
+        )
     };
     let found = document.find_name(parent, &|name| is_near(expected, name) && !is_read(name))?;
     Some(Slip::Property { parent: parent.to_vec(), found, expected: expected.clone() })

@@ -61,7 +61,7 @@ pub use language::{LanguageError, LanguageProblem};
 pub use left_out::not_updated;
 pub use life::BeginError;
 pub use misspelling::Misspellings;
-pub use path::{Document, EventView, Path, Root, Step};
+pub use path::{Document, EventView, Path, PathSegment, Root};
 pub use query::{Query, QueryError, Rules, Settings, ZoneFile, source_name};
 pub use reading::{ReadError, Reading, RowEffect};
 pub use source::{Definition, DefinitionError, stored_query};

@@ -18,10 +18,10 @@ use crate::suggest::similar;
 /// parts are read.
 pub trait Document: fmt::Debug {
     /// Returns the value at the end of these steps, or None if they lead nowhere.
-    fn at(&self, steps: &[Step]) -> Option<Cow<'_, Json>>;
+    fn at(&self, steps: &[PathSegment]) -> Option<Cow<'_, Json>>;
 
     /// Returns the first wanted name among the properties of the object at the end of these steps.
-    fn find_name(&self, steps: &[Step], is_wanted: &dyn Fn(&str) -> bool) -> Option<String> {
+    fn find_name(&self, steps: &[PathSegment], is_wanted: &dyn Fn(&str) -> bool) -> Option<String> {
         let Json::Object(object) = &*self.at(steps)? else { return None };
         object.entries().iter().map(|(name, _)| name).find(|name| is_wanted(name)).cloned()
     }
@@ -33,12 +33,12 @@ pub trait Document: fmt::Debug {
 }
 
 impl Document for Json {
-    fn at(&self, steps: &[Step]) -> Option<Cow<'_, Json>> {
+    fn at(&self, steps: &[PathSegment]) -> Option<Cow<'_, Json>> {
         let mut place = self;
         for step in steps {
             place = match (step, place) {
-                (Step::Name(name), Json::Object(object)) => object.get(name)?,
-                (Step::Index(index), Json::Array(items)) => items.get(usize::try_from(*index).ok()?)?,
+                (PathSegment::Name(name), Json::Object(object)) => object.get(name)?,
+                (PathSegment::Index(index), Json::Array(items)) => items.get(usize::try_from(*index).ok()?)?,
                 _ => return None,
             };
         }
@@ -68,7 +68,7 @@ pub struct EventView<'a> {
 impl EventView<'_> {
     /// Returns true if the event was forgotten, so that only a part of it is left.
     pub(super) fn is_shortened(&self) -> bool {
-        self.meta.at(&[Step::Name(crate::chain::HASH.to_owned())]).is_some()
+        self.meta.at(&[PathSegment::Name(crate::chain::HASH.to_owned())]).is_some()
     }
 }
 
@@ -113,7 +113,7 @@ pub(super) const WHOLE_DATA: &str = "@data";
 
 /// One step of a path.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Step {
+pub enum PathSegment {
     /// A property of an object.
     Name(String),
     /// An element of an array, counted from 0.
@@ -128,7 +128,7 @@ pub struct Path {
     /// Start of the path.
     pub root: Root,
     /// Steps from there.
-    pub steps: Vec<Step>,
+    pub steps: Vec<PathSegment>,
 }
 
 impl Path {
@@ -151,8 +151,8 @@ impl Path {
     /// Default name of a column that reads this path.
     pub(super) fn default_name(&self) -> Option<&str> {
         match self.steps.last() {
-            Some(Step::Name(name)) => Some(name),
-            Some(Step::Index(_)) => None,
+            Some(PathSegment::Name(name)) => Some(name),
+            Some(PathSegment::Index(_)) => None,
             None => FIELDS.into_iter().find_map(|(root, name)| (root == self.root).then_some(name)),
         }
     }
@@ -184,7 +184,7 @@ impl Path {
         let mut steps = Vec::new();
         loop {
             if needs_name {
-                steps.push(Step::Name(cursor.name("a path, as in place or order.lines[0].sku")?));
+                steps.push(PathSegment::Name(cursor.name("a path, as in place or order.lines[0].sku")?));
             }
             needs_name = cursor.take(".");
             if !needs_name {
@@ -195,7 +195,7 @@ impl Path {
                 let digits = cursor.number_text();
                 let plain = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
                 let index = plain.then(|| digits.parse().ok()).flatten().filter(|index| *index <= i32::MAX as u32);
-                steps.push(Step::Index(index.ok_or(not_an_index)?));
+                steps.push(PathSegment::Index(index.ok_or(not_an_index)?));
                 if !cursor.take("]") {
                     return Err(cursor.expected("']'"));
                 }
@@ -228,8 +228,8 @@ impl fmt::Display for Path {
         }
         for (at, step) in self.steps.iter().enumerate() {
             match step {
-                Step::Index(index) => write!(f, "[{index}]")?,
-                Step::Name(name) => {
+                PathSegment::Index(index) => write!(f, "[{index}]")?,
+                PathSegment::Name(name) => {
                     f.write_str(if at > 0 || field.is_some() { "." } else { "" })?;
                     let bare = name != "$" && Cursor::new(name).is_ok_and(|mut cursor| cursor.bare() == Some(name));
                     match bare {

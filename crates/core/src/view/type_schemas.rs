@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::columns::{Selector, Source};
 use super::definition::View;
-use super::path::{Path, Root, Step};
+use super::path::{Path, PathSegment, Root};
 use crate::suggest::similar;
 use crate::upcast::Upcasts;
 
@@ -75,7 +75,7 @@ impl TypeSchemas {
 
     /// Returns true if the schemas show that one of two similar paths is a slip: the one that a view reads, or the one
     /// that an event of this type has.
-    pub(super) fn confirms_slip(&self, kind: &str, read: &[Step], found: &[Step]) -> bool {
+    pub(super) fn confirms_slip(&self, kind: &str, read: &[PathSegment], found: &[PathSegment]) -> bool {
         match self.listing(kind, read) {
             Listing::Listed => self.lacks(kind, found),
             Listing::Missing(_) => !self.schemas.keys().any(|other| self.lists(other, read)),
@@ -83,26 +83,26 @@ impl TypeSchemas {
         }
     }
 
-    pub(super) fn lacks(&self, kind: &str, steps: &[Step]) -> bool {
+    pub(super) fn lacks(&self, kind: &str, steps: &[PathSegment]) -> bool {
         matches!(self.listing(kind, steps), Listing::Missing(_))
     }
 
-    fn lists(&self, kind: &str, steps: &[Step]) -> bool {
+    fn lists(&self, kind: &str, steps: &[PathSegment]) -> bool {
         matches!(self.listing(kind, steps), Listing::Listed)
     }
 
-    fn listing(&self, kind: &str, steps: &[Step]) -> Listing<'_> {
+    fn listing(&self, kind: &str, steps: &[PathSegment]) -> Listing<'_> {
         let mut schemas = Vec::from_iter(self.schemas.get(kind));
         for step in steps {
             let outer = with_branches(schemas);
             let under = |keyword: &str| Vec::from_iter(outer.iter().copied().filter_map(|schema| schema.get(keyword)));
             let properties = Vec::from_iter(under("properties").into_iter().filter_map(Value::as_object));
             schemas = match step {
-                Step::Name(name) => properties.iter().copied().filter_map(|listed| listed.get(name)).collect(),
-                Step::Index(_) => under("items"),
+                PathSegment::Name(name) => properties.iter().copied().filter_map(|listed| listed.get(name)).collect(),
+                PathSegment::Index(_) => under("items"),
             };
             if schemas.is_empty() {
-                let Step::Name(name) = step else { return Listing::Unknown };
+                let PathSegment::Name(name) = step else { return Listing::Unknown };
                 let may_have = properties.is_empty()
                     || OPAQUE.iter().any(|keyword| !under(keyword).is_empty())
                     || under("additionalProperties").iter().any(|others| others.as_bool() != Some(false))

@@ -18,7 +18,7 @@ pub const TIMES_MIN: usize = 3;
 pub struct Event(Option<i64>, i64, String, String, bool, Map<String, Value>);
 
 /// A change of a number.
-pub struct Step {
+pub struct NumberChange {
     pub transaction: i64,
     pub before: f64,
     pub after: f64,
@@ -33,7 +33,7 @@ pub struct History {
     pub short_lives: usize,
     /// Transactions that have deleted some rows and inserted others.
     pub replacements: usize,
-    pub steps: BTreeMap<usize, Vec<Step>>,
+    pub steps: BTreeMap<usize, Vec<NumberChange>>,
     /// Updates by column: all, and those of transactions that inserted rows.
     pub updates: BTreeMap<usize, (usize, usize)>,
     /// The numbers that transactions have put into new rows or empty columns, also as the end of a text.
@@ -128,7 +128,7 @@ impl History {
     fn note(&mut self, transaction: i64, column: usize, before: Option<&Value>, value: &Value) {
         match (before.and_then(Value::as_f64), value.as_f64()) {
             (Some(before), Some(after)) => {
-                self.steps.entry(column).or_default().push(Step { transaction, before, after })
+                self.steps.entry(column).or_default().push(NumberChange { transaction, before, after })
             }
             _ => self.numbers.extend(number_in(value).map(|number| (transaction, column, number))),
         }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use gundb_core::tracked::names::{has_word, is_counter, is_named_like_number, is_named_like_reference, words};
 
-use crate::advice::history::{Step, TIMES_MIN};
+use crate::advice::history::{NumberChange, TIMES_MIN};
 use crate::advice::references::{is_reference, named_parent};
 use crate::advice::schema::{Schema, Table};
 
@@ -52,7 +52,7 @@ impl<'a> Numbers<'a> {
     }
 
     /// Returns the columns that have got a number of nearly all of these steps.
-    fn takers(&self, steps: &[Step], number: impl Fn(&Step) -> f64) -> Vec<Place> {
+    fn takers(&self, steps: &[NumberChange], number: impl Fn(&NumberChange) -> f64) -> Vec<Place> {
         let mut times = BTreeMap::<Place, usize>::new();
         for place in steps.iter().filter_map(|it| self.written.get(&(it.transaction, rounded(number(it))))).flatten() {
             *times.entry(*place).or_default() += 1;
@@ -64,7 +64,7 @@ impl<'a> Numbers<'a> {
             .collect()
     }
 
-    pub fn judge(&self, table: &Table, number: usize, steps: &[Step]) -> Option<Verdict> {
+    pub fn judge(&self, table: &Table, number: usize, steps: &[NumberChange]) -> Option<Verdict> {
         let column = &table.columns[number];
         if table.is_unique(&column.name) || column.parent.is_some() || column.has_sequence {
             return None;
@@ -87,8 +87,9 @@ impl<'a> Numbers<'a> {
         let is_small = steps.len() >= TIMES_MIN && steps.iter().all(|step| (step.after - step.before).abs() <= SMALL);
         let is_flag = steps.iter().all(|step| step.before + step.after == steps[0].before + steps[0].after);
         // A counter rises evenly. A reference jumps, and a flag makes the same step in each row.
-        let is_even =
-            |step: &&Step| step.after - step.before == steps[steps.len() - 1].after - steps[steps.len() - 1].before;
+        let is_even = |step: &&NumberChange| {
+            step.after - step.before == steps[steps.len() - 1].after - steps[steps.len() - 1].before
+        };
         let rises = steps.iter().all(|step| step.after > step.before)
             && steps.iter().filter(is_even).count() * 5 >= steps.len() * 4
             && !is_flag;

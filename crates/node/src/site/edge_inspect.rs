@@ -9,7 +9,8 @@ use uuid::Uuid;
 
 use crate::error::Result;
 use crate::site::inspect::{
-    Cells, Conflict, Inspect, SEARCH_MAX, Selection, Step, StreamSize, Table, VALUE_CHARS_MAX, ViewState, too_long,
+    Cells, Conflict, Inspect, RowVersion, SEARCH_MAX, Selection, StreamSize, Table, VALUE_CHARS_MAX, ViewState,
+    too_long,
 };
 use crate::site::{ReadEvent, Site};
 use crate::store::Edge;
@@ -134,9 +135,9 @@ impl Inspect for Edge {
         Ok(ViewState { shared: shared.map(|shared| (shared.version, is_current)), pending, skipped: None })
     }
 
-    fn history(&self, table: &Table, key: &str) -> Result<Vec<Step>> {
+    fn history(&self, table: &Table, key: &str) -> Result<Vec<RowVersion>> {
         let view = Edge::view(self, &table.name)?;
-        let step = |Change { id, hlc, values, .. }| Step {
+        let step = |Change { id, hlc, values, .. }| RowVersion {
             id,
             stream: table.stream.clone(),
             hlc,

@@ -50,7 +50,7 @@ pub trait Inspect: Site + Admin {
     ) -> Result<(usize, Vec<(String, Cells)>)>;
     fn view_state(&self, name: &str) -> Result<ViewState>;
     /// Returns the states of a row, oldest first.
-    fn history(&self, table: &Table, key: &str) -> Result<Vec<Step>>;
+    fn history(&self, table: &Table, key: &str) -> Result<Vec<RowVersion>>;
     /// Returns the conflicts of one row, or of all rows, which reads the whole stream.
     fn conflicts(&self, table: &Table, key: Option<&str>) -> Result<Vec<Conflict>>;
 
@@ -153,7 +153,7 @@ pub struct ViewState {
 
 /// A state of a row.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Step {
+pub struct RowVersion {
     /// Id of the event that led to it.
     pub id: Uuid,
     /// The stream of that event.

@@ -23,7 +23,7 @@ use gundb_site::scopes::Remark;
 
 /// Result of a statement.
 #[derive(Debug, Default)]
-pub struct Outcome {
+pub struct StatementResult {
     /// Sentences for the person, such as warnings.
     pub notes: Vec<String>,
     /// The code of an invitation.
@@ -32,7 +32,7 @@ pub struct Outcome {
     pub order: Option<Uuid>,
 }
 
-pub fn run(statement: &Statement, source: &Source) -> Result<Outcome> {
+pub fn run(statement: &Statement, source: &Source) -> Result<StatementResult> {
     use Statement::{Expect, Invite, Pause, Try};
     match source {
         Source::Database { url, role } => at_database(statement, &Connection::dial(url, role.as_deref())?),
@@ -61,12 +61,12 @@ fn counted(statement: &Statement, number: u64) -> Option<String> {
     })
 }
 
-fn at_database(statement: &Statement, connection: &Connection) -> Result<Outcome> {
+fn at_database(statement: &Statement, connection: &Connection) -> Result<StatementResult> {
     let reads_all = matches!(statement, Statement::SelfCheck | Statement::Mend { .. } | Statement::Forget { .. });
     let limit = if reads_all { "5min" } else { "30s" };
     connection.limits.set(Limits { is_read_only: false, statement_timeout: Some(limit), lock_timeout: Some("5s") });
     let value = connection.script(&statement.sql())?;
-    let mut outcome = Outcome { notes: connection.warnings(), ..Outcome::default() };
+    let mut outcome = StatementResult { notes: connection.warnings(), ..StatementResult::default() };
     match (statement, value) {
         (Statement::Try(_), Some(synced)) if synced != "t" => {
             let error = Error::new(Kind::Differs, "not everything was exchanged");
@@ -87,8 +87,8 @@ fn at_database(statement: &Statement, connection: &Connection) -> Result<Outcome
     Ok(outcome)
 }
 
-fn at_edge(statement: &Statement, edge: &Edge, directory: &Path, configuration: &Path) -> Result<Outcome> {
-    let (mut outcome, mut number) = (Outcome::default(), None);
+fn at_edge(statement: &Statement, edge: &Edge, directory: &Path, configuration: &Path) -> Result<StatementResult> {
+    let (mut outcome, mut number) = (StatementResult::default(), None);
     match statement {
         Statement::Try(peer) => {
             nudge::leave(directory, configuration, peer)?;

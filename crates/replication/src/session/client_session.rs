@@ -31,7 +31,7 @@ pub struct ClientSession {
     origin: Origin,
     client: Client,
     /// Outcome of the store's last operation, not yet passed to the session.
-    outcome: Option<Outcome>,
+    outcome: Option<StoreResult>,
     exchanged: Exchanged,
     progress: Progress,
     spoke_as: Option<(SiteId, Run)>,
@@ -71,7 +71,7 @@ struct Keys {
 
 /// Outcome of an operation of the store.
 #[derive(Debug)]
-enum Outcome {
+enum StoreResult {
     Read(Page),
     Applied(Vec<Verdict>),
     Staged,
@@ -222,9 +222,9 @@ impl ClientSession {
         now_ms: u64,
     ) -> Result<Option<Next>, SessionError<S::Error>> {
         match self.outcome.take() {
-            Some(Outcome::Read(page)) => self.client.read(page, now_ms),
-            Some(Outcome::Applied(verdicts)) => self.client.applied(&verdicts, now_ms),
-            Some(Outcome::Staged) => self.client.staged(now_ms),
+            Some(StoreResult::Read(page)) => self.client.read(page, now_ms),
+            Some(StoreResult::Applied(verdicts)) => self.client.applied(&verdicts, now_ms),
+            Some(StoreResult::Staged) => self.client.staged(now_ms),
             None => {}
         }
         if let Some((call, bytes)) = self.keys.as_mut().and_then(|keys| keys.second_call.take())
@@ -270,18 +270,18 @@ impl ClientSession {
                     self.client.greet(mine);
                     continue;
                 }
-                Some(Action::Read(_)) if self.guard.is_mute() => Ok(Outcome::Read(Page::nothing())),
-                Some(Action::Read(query)) => self.signer().read(store, &query).map(Outcome::Read),
+                Some(Action::Read(_)) if self.guard.is_mute() => Ok(StoreResult::Read(Page::nothing())),
+                Some(Action::Read(query)) => self.signer().read(store, &query).map(StoreResult::Read),
                 Some(Action::Apply(delivery)) => self.guard.apply(store, &self.origin, delivery).map(|verdicts| {
                     self.exchanged.judged(&verdicts);
                     if verdicts.iter().any(|verdict| matches!(verdict, Verdict::Take(_))) {
                         self.progress.took_events();
                     }
-                    Outcome::Applied(verdicts)
+                    StoreResult::Applied(verdicts)
                 }),
                 Some(Action::Stage(stage)) => {
                     stage.events.last().into_iter().for_each(|last| self.progress.took_part(last.dot));
-                    self.guard.stage(store, &self.origin, stage).map(|()| Outcome::Staged)
+                    self.guard.stage(store, &self.origin, stage).map(|()| StoreResult::Staged)
                 }
             };
             self.outcome = Some(outcome.map_err(SessionError::Store)?);

@@ -11,7 +11,7 @@ use crate::tracking::declare::options::declare;
 use crate::tracking::declare::schema::arrival::await_histories;
 use crate::tracking::declare::schema::forecast::Forecast;
 use crate::tracking::declare::schema::lock_budget::LockBudget;
-use crate::tracking::declare::schema::outcome::{Outcome, Plan, Refusal};
+use crate::tracking::declare::schema::outcome::{Plan, Refusal, TableResult};
 use crate::tracking::declare::schema::parents::Parents;
 use crate::tracking::declare::schema::request::{Request, parse_options};
 use crate::tracking::declare::schema::rules::{self, Rules};
@@ -46,7 +46,7 @@ struct Arguments<'a> {
 struct Attempt {
     table: Oid,
     request: Request,
-    outcome: Outcome,
+    outcome: TableResult,
     /// The warnings that only a dry run gives.
     forecast: Vec<String>,
 }
@@ -113,39 +113,41 @@ fn track_schema(arguments: &Arguments) -> Result<Vec<Attempt>> {
         let request = Request { scopes: scopes.choice(table), ..request };
         let plan = Plan::of(table, &request, &rules)?;
         let differing_parent = parents.of(table.oid).iter().find(|parent| differing.contains(*parent));
-        let predicted = match refusal.map_or_else(|| plan.predict(), |it| Ok(Outcome::Refused(it)))? {
-            Outcome::Already if scopes.gains(table) => Outcome::Tracked,
-            Outcome::Joined => match waiting::foreign_parent_to_join(table, &parents)? {
-                Some(parent) => Outcome::Waits(format!(
+        let predicted = match refusal.map_or_else(|| plan.predict(), |it| Ok(TableResult::Refused(it)))? {
+            TableResult::Already if scopes.gains(table) => TableResult::Tracked,
+            TableResult::Joined => match waiting::foreign_parent_to_join(table, &parents)? {
+                Some(parent) => TableResult::Waits(format!(
                     "it refers to table {}, which has rows and has not joined; track that table, or skip it",
                     catalog::quoted_table(parent)?
                 )),
-                None => Outcome::Joined,
+                None => TableResult::Joined,
             },
             predicted => predicted,
         };
         let mut outcome = match (predicted, differing_parent) {
-            (Outcome::Tracked | Outcome::Joined, _) if is_held_up && !arguments.dry_run => {
-                Outcome::Waits("nothing changes until the scopes of all tables are settled; then call again".to_owned())
-            }
+            (TableResult::Tracked | TableResult::Joined, _) if is_held_up && !arguments.dry_run => TableResult::Waits(
+                "nothing changes until the scopes of all tables are settled; then call again".to_owned(),
+            ),
             (predicted, _) if dry_run => predicted,
             (predicted, _) if scopes.gains(table) => {
                 plan.carry_out(predicted).and_then(|it| scopes.gain(table).map(|()| it))?
             }
-            (Outcome::Joined, Some(&parent)) => Outcome::Refused(Refusal::for_parent(parent)?),
-            (Outcome::Tracked | Outcome::Joined, _) if !budget.take()? => Outcome::Waits(
+            (TableResult::Joined, Some(&parent)) => TableResult::Refused(Refusal::for_parent(parent)?),
+            (TableResult::Tracked | TableResult::Joined, _) if !budget.take()? => TableResult::Waits(
                 "this transaction has no room for more locks; the worker tracks it after the commit".to_owned(),
             ),
             (predicted, _) => plan.carry_out(predicted)?,
         };
-        if let Outcome::Refused(refusal) = &mut outcome
+        if let TableResult::Refused(refusal) = &mut outcome
             && refusal.sqlstate == *state::BEGUN_APART
         {
             differing.push(table.oid);
             refusal.why.push_str(&of_joined_children(table.oid, &parents)?);
         }
         let forecast = match outcome {
-            Outcome::Tracked | Outcome::Joined | Outcome::Already | Outcome::Waits(_) if arguments.dry_run => {
+            TableResult::Tracked | TableResult::Joined | TableResult::Already | TableResult::Waits(_)
+                if arguments.dry_run =>
+            {
                 forecast.of_table(table, &*plan.described()?, &request.options)?
             }
             _ => Vec::new(),
@@ -176,7 +178,7 @@ fn of_joined_children(parent: Oid, parents: &Parents) -> Result<String> {
 
 /// Records the tables that wait, in place of what earlier calls have recorded of them.
 fn hand_to_worker(attempts: &[Attempt]) -> Result<()> {
-    let waiting = attempts.iter().filter(|one| matches!(one.outcome, Outcome::Waits(_) | Outcome::Locked(_)));
+    let waiting = attempts.iter().filter(|one| matches!(one.outcome, TableResult::Waits(_) | TableResult::Locked(_)));
     let waiting =
         waiting.map(|one| Ok(WaitingTable { table: one.table, request: one.request.to_json()?, is_refused: false }));
     let waiting = waiting.collect::<Result<Vec<_>>>()?;
@@ -189,7 +191,7 @@ fn hand_to_worker(attempts: &[Attempt]) -> Result<()> {
 fn refuse_all(attempts: &[Attempt]) -> Result<()> {
     let (mut sqlstate, mut reasons, mut fixes) = (None, Vec::new(), Vec::new());
     for attempt in attempts {
-        if let Outcome::Refused(refusal) = &attempt.outcome {
+        if let TableResult::Refused(refusal) = &attempt.outcome {
             sqlstate.get_or_insert(refusal.sqlstate);
             reasons.push(sentence(format!("table {}: {}", catalog::quoted_table(attempt.table)?, refusal.why)));
             fixes.extend(refusal.fix.iter().cloned());
@@ -277,14 +279,14 @@ impl Attempt {
     /// Returns the columns `result`, `why` and `fix`.
     fn describe(&self, is_dry_run: bool) -> Result<(&'static str, Vec<String>, Vec<String>)> {
         let (result, mut why, mut fix) = match &self.outcome {
-            Outcome::Local(why) => return Ok(("local", vec![why.clone()], Vec::new())),
-            Outcome::Refused(Refusal { why, fix, .. }) => return Ok(("refused", vec![why.clone()], fix.clone())),
-            Outcome::Waits(why) | Outcome::Locked(why) => ("waits", vec![why.clone()], Vec::new()),
-            Outcome::Tracked => ("tracked", Vec::new(), Vec::new()),
-            Outcome::Joined => ("joined", Vec::new(), Vec::new()),
-            Outcome::Already => ("already", Vec::new(), Vec::new()),
+            TableResult::Local(why) => return Ok(("local", vec![why.clone()], Vec::new())),
+            TableResult::Refused(Refusal { why, fix, .. }) => return Ok(("refused", vec![why.clone()], fix.clone())),
+            TableResult::Waits(why) | TableResult::Locked(why) => ("waits", vec![why.clone()], Vec::new()),
+            TableResult::Tracked => ("tracked", Vec::new(), Vec::new()),
+            TableResult::Joined => ("joined", Vec::new(), Vec::new()),
+            TableResult::Already => ("already", Vec::new(), Vec::new()),
         };
-        if matches!(self.outcome, Outcome::Joined) && !is_dry_run && self.lacks_keys()? {
+        if matches!(self.outcome, TableResult::Joined) && !is_dry_run && self.lacks_keys()? {
             why.push("its sequence gives no new keys until another site has answered".to_owned());
         }
         let tracked = table::find(self.table)?;
@@ -308,7 +310,7 @@ impl Attempt {
             let Keys { sequence, ledger, .. } = Keys::of(sequence)?;
             let why = match ledger.owner_of(0) {
                 _ if ledger.interleaving().is_some()
-                    || !matches!(self.outcome, Outcome::Tracked | Outcome::Already) =>
+                    || !matches!(self.outcome, TableResult::Tracked | TableResult::Already) =>
                 {
                     continue;
                 }

@@ -15,12 +15,12 @@ use crate::tracking::keys::own_keys;
 use crate::tracking::table::declarations::{Declarations, own_sites, stream_for};
 use crate::tracking::table::{self, Tracked};
 use gundb_core::tracked::options::TableOptions;
-use gundb_core::tracked::schema::{Step, TableFacts, Tracking};
+use gundb_core::tracked::schema::{TableFacts, Tracking, TrackingAction};
 use pgrx::pg_sys::Oid;
 use std::rc::Rc;
 
 /// The result for a table, with its reason.
-pub enum Outcome {
+pub enum TableResult {
     Tracked,
     Joined,
     Already,
@@ -79,37 +79,41 @@ impl<'a> Plan<'a> {
     }
 
     /// Returns the outcome as far as it is known without reading rows.
-    pub fn predict(&self) -> Result<Outcome> {
+    pub fn predict(&self) -> Result<TableResult> {
         let step = self.facts.step();
-        if matches!(step, Step::Join | Step::Begin | Step::Wait)
+        if matches!(step, TrackingAction::Join | TrackingAction::Begin | TrackingAction::Wait)
             && let Some(refusal) = self.objections()?
         {
-            return Ok(Outcome::Refused(refusal));
+            return Ok(TableResult::Refused(refusal));
         }
-        let changes_options = step != Step::StayLocal
+        let changes_options = step != TrackingAction::StayLocal
             && self.request.options != TableOptions::default()
             && match subtransaction::attempt(|| self.changes_options())? {
                 Ok(changes) => changes,
                 // Its home may be a site of which this one has not heard yet.
-                Err(failure) if step == Step::Wait && failure.sqlstate().as_bytes() == state::INVALID_PARAMETER => true,
+                Err(failure)
+                    if step == TrackingAction::Wait && failure.sqlstate().as_bytes() == state::INVALID_PARAMETER =>
+                {
+                    true
+                }
                 Err(failure) => return self.outcome_of(failure),
             };
         Ok(match step {
-            Step::Keep if !self.changes_choices() && !changes_options => Outcome::Already,
-            Step::StayLocal => {
+            TrackingAction::Keep if !self.changes_choices() && !changes_options => TableResult::Already,
+            TrackingAction::StayLocal => {
                 let why = self.table.why_local.clone().filter(|_| !self.facts.is_skipped);
-                Outcome::Local(why.unwrap_or_else(|| "it is skipped".to_owned()))
+                TableResult::Local(why.unwrap_or_else(|| "it is skipped".to_owned()))
             }
-            Step::Wait => Outcome::Waits(self.rules.why_waiting()?),
-            Step::Join if self.facts.tracking != Tracking::Lapsed => Outcome::Joined,
-            Step::Keep | Step::Join | Step::Begin => Outcome::Tracked,
+            TrackingAction::Wait => TableResult::Waits(self.rules.why_waiting()?),
+            TrackingAction::Join if self.facts.tracking != Tracking::Lapsed => TableResult::Joined,
+            TrackingAction::Keep | TrackingAction::Join | TrackingAction::Begin => TableResult::Tracked,
         })
     }
 
     /// Takes the step, for which [`Plan::predict`] has returned `predicted`.
-    pub fn carry_out(&self, predicted: Outcome) -> Result<Outcome> {
-        let tracks = matches!(predicted, Outcome::Tracked | Outcome::Joined);
-        if matches!(predicted, Outcome::Local(_) | Outcome::Refused(_) | Outcome::Locked(_))
+    pub fn carry_out(&self, predicted: TableResult) -> Result<TableResult> {
+        let tracks = matches!(predicted, TableResult::Tracked | TableResult::Joined);
+        if matches!(predicted, TableResult::Local(_) | TableResult::Refused(_) | TableResult::Locked(_))
             || !tracks && self.request.options.sequence.is_none()
         {
             return Ok(predicted);
@@ -119,12 +123,14 @@ impl<'a> Plan<'a> {
             if !tracks {
                 return Ok(predicted);
             }
-            let mut options = self.request.for_tracking(self.facts.step() != Step::Begin);
+            let mut options = self.request.for_tracking(self.facts.step() != TrackingAction::Begin);
             // At the site that began first, `theirs` would give way to a site that is giving way itself.
-            options.theirs &= self.facts.step() == Step::Join;
-            let stays = self.facts.step() == Step::Keep && !self.changes_choices();
+            options.theirs &= self.facts.step() == TrackingAction::Join;
+            let stays = self.facts.step() == TrackingAction::Keep && !self.changes_choices();
             if !stays && track::track(self.table.oid, &options)?.is_blank() {
-                return Ok(Outcome::Waits("no other site has its columns yet; migrate one of them first".to_owned()));
+                return Ok(TableResult::Waits(
+                    "no other site has its columns yet; migrate one of them first".to_owned(),
+                ));
             }
             if self.request.has_further_options() {
                 options::set(self.table.oid, &self.table.schema, &self.request.options)?;
@@ -214,7 +220,7 @@ impl<'a> Plan<'a> {
     }
 
     /// Returns the outcome for an error, unless it concerns the whole transaction.
-    fn outcome_of(&self, failure: Failure) -> Result<Outcome> {
+    fn outcome_of(&self, failure: Failure) -> Result<TableResult> {
         let sqlstate = <[u8; 5]>::try_from(failure.sqlstate().as_bytes()).unwrap_or(*state::INTERNAL);
         let why = match (&failure, failure.class()) {
             (Failure::Postgres(_), ErrorClass::Fatal) => return Err(failure),
@@ -229,11 +235,11 @@ impl<'a> Plan<'a> {
         };
         failure.free();
         Ok(if [state::LOCK_NOT_AVAILABLE, state::DEADLOCK].contains(&&sqlstate) {
-            Outcome::Locked(format!("it is locked ({why})"))
+            TableResult::Locked(format!("it is locked ({why})"))
         } else if self.facts.tracking == Tracking::Shared && stream::table_by_name(&self.stream)?.is_none() {
-            Outcome::Waits("another site tracks it, but no peer has sent its stream".to_owned())
+            TableResult::Waits("another site tracks it, but no peer has sent its stream".to_owned())
         } else {
-            Outcome::Refused(Refusal { sqlstate, why, fix: Vec::new() })
+            TableResult::Refused(Refusal { sqlstate, why, fix: Vec::new() })
         })
     }
 }

@@ -3,7 +3,7 @@
 use crate::catalog::{self, SchemaTable, WaitingTable};
 use crate::error::Result;
 use crate::pg::spi;
-use crate::tracking::declare::schema::outcome::{Outcome, Plan};
+use crate::tracking::declare::schema::outcome::{Plan, TableResult};
 use crate::tracking::declare::schema::parents::Parents;
 use crate::tracking::declare::schema::request::Request;
 use crate::tracking::declare::schema::rules::{self, Rules};
@@ -52,17 +52,17 @@ pub fn try_to_track(table: Oid, refusals: &mut Refusals) -> Result<bool> {
         return Ok(false);
     }
     let predicted = spi::as_table_owner(table.oid, || plan.predict())?;
-    if matches!(predicted, Outcome::Joined) && has_parent_to_join(&table, &rules)? {
+    if matches!(predicted, TableResult::Joined) && has_parent_to_join(&table, &rules)? {
         return Ok(false);
     }
     match spi::as_table_owner(table.oid, || plan.carry_out(predicted))? {
-        Outcome::Locked(_) => return Ok(true),
-        Outcome::Waits(_) => {}
-        Outcome::Refused(_) => {
+        TableResult::Locked(_) => return Ok(true),
+        TableResult::Waits(_) => {}
+        TableResult::Refused(_) => {
             refusals.0.insert(table.oid, layouts);
             catalog::replace_waiting_tables(&[table.oid], &[WaitingTable { is_refused: true, ..waiting }])?;
         }
-        Outcome::Tracked | Outcome::Joined | Outcome::Already | Outcome::Local(_) => {
+        TableResult::Tracked | TableResult::Joined | TableResult::Already | TableResult::Local(_) => {
             refusals.0.remove(&table.oid);
             catalog::replace_waiting_tables(&[table.oid], &[])?;
         }
@@ -102,5 +102,5 @@ fn is_to_join(table: &SchemaTable, rules: &Rules) -> Result<bool> {
     let waiting = catalog::waiting_tables()?.into_iter().find(|one| one.table == table.oid);
     let request = waiting.map(|one| Request::parse(&one.request)).transpose()?.unwrap_or_default();
     let plan = Plan::of(table, &request, rules)?;
-    Ok(matches!(spi::as_table_owner(table.oid, || plan.predict())?, Outcome::Joined))
+    Ok(matches!(spi::as_table_owner(table.oid, || plan.predict())?, TableResult::Joined))
 }

@@ -12,7 +12,7 @@ use super::syntax::{Result, SEE_MANUAL, refuse};
 use super::types::{Typed, comparable, unify};
 use super::value::{Type, Value};
 use super::{library, pattern};
-use crate::view::path::Step;
+use crate::view::path::PathSegment;
 
 impl Compiler<'_> {
     pub(super) fn infix(self, left: &Expr, op: &BinaryOperator, right: &Expr) -> Result<Typed> {
@@ -128,7 +128,7 @@ pub(super) fn member(mut document: Typed, step: Typed) -> Result<Typed> {
     }
     let step = if step.kind == Type::Integer { step } else { step.coerce(Type::Text)? };
     if let (Expression::Path(path), Some(name)) = (&mut document.expression, step.literal()) {
-        path.steps.push(Step::Name(name.to_owned()));
+        path.steps.push(PathSegment::Name(name.to_owned()));
         return Ok(document);
     }
     let at = document.at;

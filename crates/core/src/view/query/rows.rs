@@ -18,7 +18,7 @@ use crate::fold::{Effect, Fold, FoldError, FoldValue, Operation, RowState};
 use crate::json::Json;
 use crate::limits::VIEW_KEY_BYTES_MAX;
 use crate::view::key::{Key, KeyPart, NAME_BYTES_MAX, encode_key};
-use crate::view::path::{EventView, Path, Root, Step};
+use crate::view::path::{EventView, Path, PathSegment, Root};
 use crate::view::reading::{ReadError, Reading, RowEffect};
 
 /// Maximum elements of the array.
@@ -350,9 +350,9 @@ fn types_named_by(expression: &Expression) -> Vec<String> {
 fn path_of(expression: &Expression, array: Option<&Expression>) -> Option<Path> {
     let (mut path, step) = match expression {
         Expression::Path(path) => return Some(path.clone()),
-        Expression::Element => (path_of(array?, None)?, Step::Index(0)),
+        Expression::Element => (path_of(array?, None)?, PathSegment::Index(0)),
         Expression::Call(Operator::Binary(Binary::Member), operands) => match operands.as_slice() {
-            [of, Expression::Constant(Value::Text(name))] => (path_of(of, array)?, Step::Name(name.to_string())),
+            [of, Expression::Constant(Value::Text(name))] => (path_of(of, array)?, PathSegment::Name(name.to_string())),
             _ => return None,
         },
         _ => return None,

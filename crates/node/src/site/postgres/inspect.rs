@@ -8,7 +8,7 @@ use uuid::Uuid;
 use crate::error::Result;
 use crate::site::ReadEvent;
 use crate::site::inspect::{
-    Cells, Conflict, Inspect, Selection, Side, Step, StreamSize, TRANSACTION_EVENTS_MAX, Table, Transaction,
+    Cells, Conflict, Inspect, RowVersion, Selection, Side, StreamSize, TRANSACTION_EVENTS_MAX, Table, Transaction,
     VALUE_CHARS_MAX, ViewState,
 };
 use crate::site::postgres::connection::{Record, Value, quoted, rubbish};
@@ -275,7 +275,7 @@ impl Inspect for Database {
         Ok(ViewState { shared, pending: row.number(2)?, skipped: row.number(3)? })
     }
 
-    fn history(&self, table: &Table, key: &str) -> Result<Vec<Step>> {
+    fn history(&self, table: &Table, key: &str) -> Result<Vec<RowVersion>> {
         let cells_of_row = cells_of("h.\"row\"::json");
         let statement = format!(
             "SELECT h.id::text, h.hlc::text, {cells_of_row}, {} FROM gundb.view_history($1::regclass, $2) h",
@@ -283,7 +283,7 @@ impl Inspect for Database {
         );
         self.all(&statement, &[Value::Text(&table.name), Value::Text(key)], |row| {
             let stream = row.owned(3)?.unwrap_or_else(|| table.stream.clone());
-            Ok(Step { id: row.parsed(0)?, stream, hlc: row.parsed(1)?, row: cells(row, 2)? })
+            Ok(RowVersion { id: row.parsed(0)?, stream, hlc: row.parsed(1)?, row: cells(row, 2)? })
         })
     }
 

@@ -13,7 +13,7 @@ use crate::web::login::Person;
 use crate::web::parts::json::{line, tree};
 use crate::web::parts::{Tone, accent_pill, copy_button, crumbs, link_button, notice, pill};
 use crate::web::plan::Plan;
-use crate::web::run::{self, Outcome};
+use crate::web::run::{self, StatementResult};
 use crate::web::section::Section;
 use crate::web::source::Source;
 use crate::web::text::{capitalized, cut, plain, statement};
@@ -84,7 +84,7 @@ fn step(viewer: &Viewer, source: &Source, action: &Action, seen: Option<&str>) -
     eprintln!("gundb: console: {} runs {}", plain(&person.actor()), action.name());
     let outcome = run::run(&plan.statement, source);
     person.site.outdate();
-    let Outcome { notes, code, order } = outcome?;
+    let StatementResult { notes, code, order } = outcome?;
     let onward = order.map_or_else(|| action.page(), |id| format!("/order?id={id}"));
     Ok(html! {
         (crumbs)

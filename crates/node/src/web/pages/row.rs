@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
 use crate::site::admin::Difference;
-use crate::site::inspect::{Cells, Inspect, Step, Table};
+use crate::site::inspect::{Cells, Inspect, RowVersion, Table};
 use crate::web::form::{address, field, required};
 use crate::web::overview::Waiting;
 use crate::web::pages::conflicts::Listed;
@@ -36,13 +36,13 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
         h1 { "Row " (name(&key)) @if key.is_empty() { small { "with an empty key" } } }
     };
     let deviation = deviation(viewer, site, &shown, &key);
-    let Some((step, before)) = steps.get(..at).and_then(<[Step]>::split_last) else {
+    let Some((step, before)) = steps.get(..at).and_then(<[RowVersion]>::split_last) else {
         if !deviation.0.is_empty() {
             return Ok(html! { (heading) (deviation) });
         }
         return Err(Error::new(Kind::NotFound, format!("{} has never had a row with the key \"{key}\"", shown.name)));
     };
-    let newest_first: Vec<(usize, &Step)> = (1..=steps.len()).rev().zip(steps.iter().rev()).collect();
+    let newest_first: Vec<(usize, &RowVersion)> = (1..=steps.len()).rev().zip(steps.iter().rev()).collect();
     let paging = Paging::of(query, steps.len(), CHANGES_MAX);
     let listed = paging.entries(&newest_first);
     // A row that has changed its scope has events in several streams.
@@ -55,7 +55,7 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
         let events = site.events(stream, &ids, 0)?;
         streams.insert(stream, (Context::read(site, stream, &events)?, events));
     }
-    let event_of = |step: &Step| {
+    let event_of = |step: &RowVersion| {
         let (context, events) = streams.get(step.stream.as_str())?;
         Some((events.iter().find(|event| event.id == step.id)?, context))
     };
@@ -64,7 +64,7 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
         Listed::read_transactions(site, &site.tables()?, &mut conflicts)?;
     }
     let here = row_address(&shown.name, &key);
-    let line = |(number_of_step, step): &(usize, &Step)| {
+    let line = |(number_of_step, step): &(usize, &RowVersion)| {
         let (event, before) = (event_of(step), number_of_step.checked_sub(2).and_then(|place| steps.get(place)));
         vec![
             html! { a href={ (here) "&at=" (number_of_step) } { "Change " (number(*number_of_step as u64)) } },

@@ -5,7 +5,7 @@ pub mod map;
 pub mod plot;
 pub mod table;
 
-use gundb_core::health::{Status, Step};
+use gundb_core::health::{Remedy, Status};
 use maud::{Markup, html};
 
 use crate::error::{Error, Result};
@@ -101,9 +101,9 @@ pub fn snippet(text: &str) -> Markup {
 }
 
 /// Shows advice, with each command below the words that lead to it.
-pub fn instructions(steps: &[Step]) -> Markup {
+pub fn instructions(steps: &[Remedy]) -> Markup {
     html! {
-        @for Step { text, command } in steps {
+        @for Remedy { text, command } in steps {
             p.remedy { (advice(text)) }
             @if let Some(command) = command { (snippet(command)) }
         }
