@@ -10,6 +10,8 @@ from pathlib import Path
 
 CONTENTS = Path("docs/README.md")
 CODES = Path("crates/core/src/health/code.rs")
+DEFINITIONS = Path("crates/core/src/definitions.rs")
+FORMATS = Path("docs/internals/format.md")
 TROUBLESHOOTING = Path("docs/troubleshooting.md")
 GLOSSARY = Path("docs/concepts.md")
 GENERATED_REFERENCES = {"reference.md", "reference-internal.md"}
@@ -140,6 +142,14 @@ def unexplained_codes() -> Iterator[str]:
     yield from (f"{TROUBLESHOOTING} explains {code}, which {CODES} lacks" for code in sorted(entries - codes))
 
 
+def undescribed_definitions() -> Iterator[str]:
+    """Yields the types of the system stream that the page of formats does not name."""
+    types = re.findall(r'^    [A-Z_]+ = (\w+), "', DEFINITIONS.read_text(), flags=re.M)
+    if not types:
+        yield f"{DEFINITIONS} has no table of types"
+    yield from (f"{FORMATS} lacks the definition {name}" for name in types if f"`{name}`" not in FORMATS.read_text())
+
+
 def main(arguments: list[str]) -> int:
     if "--accept" in arguments:
         CONTENTS.write_text(contents())
@@ -149,7 +159,7 @@ def main(arguments: list[str]) -> int:
     problems = [problem for document in documents for problem in missing_paths(document, files)]
     terms = glossary()
     problems += [problem for document in documents for problem in undefined_terms(document, terms)]
-    problems += [*dead_citations(pages, files), *missing_terms(), *unexplained_codes()]
+    problems += [*dead_citations(pages, files), *missing_terms(), *unexplained_codes(), *undescribed_definitions()]
     if CONTENTS.read_text() != contents():
         problems.append(f"{CONTENTS} does not match docs/SUMMARY.md: make accept-docs TESTS={CONTENTS}")
     words = sum(len(page.read_text().split()) for page in pages)

@@ -91,10 +91,13 @@ pub fn awaiting_cuts() -> Result<Vec<(StreamTable, Hole)>> {
 }
 
 /// Returns the data of a stream's cuts by this site and by those whose definitions count, in the active snapshot.
+///
+/// Unlike `Cuts::read`, which chooses a cut to follow, this keeps those of revoked sites. This site may have followed
+/// one before the revocation, and the events that it stands for are gone.
 pub fn cut_definitions(stream: StreamId) -> Result<Vec<String>> {
-    let statement = "SELECT data::text FROM gundb.definition
-                      WHERE key = $1 AND site IN (SELECT site FROM gundb.definer UNION ALL SELECT site FROM gundb.own_run)";
-    read(statement, &[arg::text(&gundb_core::retention::Cuts::key(stream))], |row| row.text(1))
+    let statement =
+        format!("SELECT d.data::text FROM gundb.definition d WHERE d.key = $1 AND {}", super::names_trusted("d.site"));
+    read(&statement, &[arg::text(&gundb_core::retention::Cuts::key(stream))], |row| row.text(1))
 }
 
 /// Returns true for the history of a table, and for a scope, which a device may have begun as a plain stream.

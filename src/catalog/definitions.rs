@@ -5,6 +5,7 @@ use crate::catalog::{QualifiedName, StreamKind, StreamTable, create_stream_table
 use crate::error::{Error, Result, state};
 use crate::pg::boundary::stop_reason;
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
+use gundb_core::definitions::{self, EVENT_DEFINED, STREAM_DECLARED};
 use gundb_core::retry::RETRY_PAUSE_MAX;
 use gundb_core::schema::Schema;
 use gundb_core::sync::filter::{SYSTEM_STREAM, system_stream};
@@ -48,6 +49,7 @@ pub fn ensure_system_table() -> Result<()> {
 
 /// Appends a definition, and creates the system stream's table if necessary.
 pub(super) fn define(kind: &str, key: &str, data_sql: &str, args: &[spi::Arg]) -> Result<()> {
+    debug_assert!(definitions::is_listed(kind, key), "gundb_core::definitions lacks {kind} with the key {key}");
     as_owner(|| {
         ensure_system_table()?;
         crate::state::transaction::with(|t| t.needs_key = true);
@@ -74,7 +76,7 @@ pub fn declare_stream(name: &str, closed: bool) -> Result<()> {
         }
     }
     let args = [arg::bool(closed)];
-    define("StreamDeclared", name, "pg_catalog.jsonb_build_object('name', $2, 'closed', $3)", &args)
+    define(STREAM_DECLARED, name, "pg_catalog.jsonb_build_object('name', $2, 'closed', $3)", &args)
 }
 
 /// Returns whether a stream was declared, here or by a peer.
@@ -120,7 +122,7 @@ pub fn declared_elsewhere(name: &str) -> Result<Option<SiteId>> {
 pub fn define_event(stream: &str, kind: &str, version: i32, schema: Option<&str>) -> Result<()> {
     let args = [arg::text(kind), arg::int8(i64::from(version)), arg::text_or_null(schema)];
     define(
-        "EventDefined",
+        EVENT_DEFINED,
         stream,
         "pg_catalog.jsonb_build_object('stream', $2, 'type', $3, 'version', $4, 'schema', $5::jsonb)",
         &args,
@@ -147,13 +149,13 @@ fn newest(stream: &str) -> Result<(bool, HashMap<String, Definition>)> {
     // while others write to it fails at SERIALIZABLE.
     let own = crate::catalog::site_if_any()?.unwrap_or(SiteId(uuid::Uuid::nil()));
     let counts = if super::has_peers()? {
-        "AND (site = $2 OR site IN (SELECT d.site FROM gundb.definer d))"
+        format!("AND (d.site = $2 OR {})", super::names_definer("d.site"))
     } else {
-        "AND $2 IS NOT NULL"
+        "AND $2 IS NOT NULL".to_owned()
     };
     let statement = format!(
         "SELECT type, data::text
-           FROM gundb.definition WHERE key = $1 AND type IN ('StreamDeclared', 'EventDefined') {counts}
+           FROM gundb.definition d WHERE key = $1 AND type IN ('StreamDeclared', 'EventDefined') {counts}
           ORDER BY hlc, site, lane, seq"
     );
     let mut types = EventTypes::default();
@@ -220,7 +222,7 @@ pub fn site_names(only: Option<&SiteId>) -> Result<Vec<SiteName>> {
         return Ok(Vec::new());
     }
     let is_definer =
-        if super::own_table("definer")?.is_some() { "d.site IN (SELECT site FROM gundb.definer)" } else { "true" };
+        if super::own_table("definer")?.is_some() { super::names_definer("d.site") } else { "true".to_owned() };
     let which = if only.is_some() { "d.key = $1" } else { "$1 IS NULL" };
     let statement = format!(
         "SELECT d.site, d.key, d.data::text, {is_definer},
@@ -376,10 +378,10 @@ pub fn declared_without_table() -> Result<Vec<Declared>> {
                           WHERE s.kind = 'stream') d
                    LEFT JOIN gundb.adoption a ON a.name = d.key
                   WHERE d.key IS NOT NULL
-                    AND (d.site IN (SELECT r.site FROM gundb.own_run r) OR d.site IN (SELECT f.site FROM gundb.definer f) OR {is_scope})
+                    AND ({is_trusted} OR {is_scope})
                     AND NOT EXISTS (SELECT FROM gundb.stream_table t WHERE t.name = d.key)
                     AND NOT EXISTS (SELECT FROM gundb.left_stream l WHERE l.name = d.key)
-                  ORDER BY d.key", is_scope = super::scope_names::names_scope("d.key")),
+                  ORDER BY d.key", is_scope = super::scope_names::names_scope("d.key"), is_trusted = super::names_trusted("d.site")),
                 &[arg::uuid(system_stream().0.as_bytes()), arg::int8(RETRY_PAUSE_MAX.as_secs() as i64)],
                 Mode::Latest,
                 0,

@@ -175,10 +175,12 @@ pub fn insert_due(stream: StreamId, all: &[DueEvent], why: Option<&AttemptError>
 
 /// Returns the events of a stream that are due: the new ones, or also those that were tried in vain.
 pub fn due_events(stream: StreamId, tries_again: bool) -> Result<Vec<DueEvent>> {
-    let statement = "
-        SELECT dot, id, is_order, coalesce(is_trusted, EXISTS (SELECT FROM gundb.definer f WHERE f.site = gundb.site_of(dot)))
-          FROM gundb.forget_due WHERE stream = $1 AND sqlstate IS DISTINCT FROM 'GD007' AND ($2 OR reason IS NULL)";
-    read(statement, &[stream_arg(stream), arg::bool(tries_again)], |row| {
+    let is_of_definer = super::names_definer("gundb.site_of(dot)");
+    let statement = format!(
+        "SELECT dot, id, is_order, coalesce(is_trusted, {is_of_definer})
+           FROM gundb.forget_due WHERE stream = $1 AND sqlstate IS DISTINCT FROM 'GD007' AND ($2 OR reason IS NULL)"
+    );
+    read(&statement, &[stream_arg(stream), arg::bool(tries_again)], |row| {
         Some(DueEvent { dot: row.dot(1)?, id: uuid(row, 2)?, is_order: row.bool(3)?, is_trusted: row.bool(4) })
     })
 }
@@ -251,16 +253,6 @@ pub fn oldest_writer() -> Result<Option<(u64, i32)>> {
     Ok(read(statement, &[], |row| Some((row.int8(1)? as u64, row.int4(2)?)))?.pop())
 }
 
-/// Returns true if the definitions of another site count here.
-pub fn is_definer(site: &SiteId) -> Result<bool> {
-    Ok(!read("SELECT FROM gundb.definer WHERE site = $1", &[arg::uuid(site.0.as_bytes())], |_| Some(()))?.is_empty())
-}
-
-/// Returns true if this site has, or had, peers, or has imported definitions.
-pub fn knows_other_sites() -> Result<bool> {
-    Ok(!read("SELECT FROM gundb.peering UNION ALL SELECT FROM gundb.definer LIMIT 1", &[], |_| Some(()))?.is_empty())
-}
-
 /// Returns each consumer with the furthest position that it has had.
 pub fn consumer_positions() -> Result<Vec<(String, Clock)>> {
     let statement = "SELECT name, position FROM gundb.consumer_state ORDER BY name";
@@ -279,7 +271,7 @@ pub fn peer_software() -> Result<BTreeMap<SiteId, String>> {
     Ok(BTreeMap::from_iter(read(statement, &[], |row| uuid(row, 1).map(SiteId).zip(row.text(2)))?))
 }
 
-fn read<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
+pub(super) fn read<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
     if !forgets()? {
         return Ok(Vec::new());
     }

@@ -1,7 +1,7 @@
 //! The own streams of tables that have gained scopes.
 
 use crate::catalog::argument::clock_arg;
-use crate::catalog::scope_names::SCOPED;
+use crate::catalog::scope_names::scoped;
 use crate::catalog::tracked_definitions::read;
 use crate::catalog::{own_table, table_label, views_of};
 use crate::error::Result;
@@ -30,9 +30,10 @@ pub fn set_copied_events(stream: &str, copied: &Clock) -> Result<()> {
 /// Returns the groups in which this site has given tables scopes after the backup from which it was restored.
 pub fn groups_after_backup() -> Result<Vec<String>> {
     let statement = format!(
-        "SELECT DISTINCT data->>'group' FROM ({SCOPED}) s
+        "SELECT DISTINCT data->>'group' FROM ({}) s
           WHERE data->'gained' = 'true' AND site IN (SELECT site FROM gundb.own_run)
-            AND key NOT IN (SELECT stream FROM gundb.old_stream) ORDER BY 1"
+            AND key NOT IN (SELECT stream FROM gundb.old_stream) ORDER BY 1",
+        scoped()
     );
     if keeps_old_streams()? { read(&statement, &[], |row| row.text(1)) } else { Ok(Vec::new()) }
 }

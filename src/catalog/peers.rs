@@ -1,4 +1,4 @@
-//! Peers: configuration of those that this site connects to, grants for those that connect to it, and trusted definers.
+//! Peers: configuration of those that this site connects to, and grants for those that connect to it.
 
 use crate::catalog::argument::text_array_arg;
 use crate::catalog::peer_states;
@@ -6,8 +6,6 @@ use crate::catalog::private::{ask, change};
 use crate::catalog::tables::quote_identifier;
 use crate::error::{Error, Result, internal, state};
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
-use crate::state::deferred::DeferredWork;
-use crate::state::{shared, transaction};
 use gundb_core::sync::filter::Filter;
 use gundb_replication::ConfiguredLink;
 use pgrx::pg_sys::{self, Oid};
@@ -250,27 +248,6 @@ pub fn role_name(role: Oid) -> Result<String> {
     }
 }
 
-/// Makes sites trusted definers, whose definitions count here.
-pub fn add_definers(sites: &[gundb_core::SiteId]) -> Result<()> {
-    let sites = super::argument::uuids(sites.iter().map(|site| site.0.as_bytes()));
-    let added = change(
-        "INSERT INTO gundb.definer (site) SELECT DISTINCT site FROM unnest($1) AS new (site)
-          WHERE NOT EXISTS (SELECT FROM gundb.definer d WHERE d.site = new.site)
-         ON CONFLICT DO NOTHING",
-        &[sites],
-    )?;
-    // Definitions that are stored already may count from now on.
-    if added > 0 {
-        for stream in super::streams()? {
-            // SAFETY: the table was looked up in this transaction.
-            unsafe { pg_sys::CacheInvalidateRelcacheByRelid(stream.table) };
-        }
-        super::tracked_tables()?.into_iter().for_each(|(table, _)| crate::pg::relation::invalidate(table));
-        transaction::defer_work(shared::database()?, DeferredWork::MissingTables);
-    }
-    Ok(())
-}
-
 /// Returns the excluded streams: those dropped or detached here, and those declared only by untrusted sites. A
 /// stream whose table has been restored is not among them, unless that is the empty one in the place of an old stream.
 pub fn left_streams() -> Result<Vec<String>> {
@@ -307,9 +284,9 @@ pub fn exclude_streams_declared_by(site: &gundb_core::SiteId, names: &[String]) 
     // The table of definitions exists only after the first definition.
     let is_declared = if super::system_table()?.is_some() {
         &format!(
-            "({} OR EXISTS (SELECT FROM gundb.definition d WHERE d.type = 'StreamDeclared' AND d.key = s.name
-                    AND (d.site IN (SELECT r.site FROM gundb.own_run r) OR d.site IN (SELECT f.site FROM gundb.definer f))))",
-            super::scope_names::names_scope("s.name")
+            "({} OR EXISTS (SELECT FROM gundb.definition d WHERE d.type = 'StreamDeclared' AND d.key = s.name AND {}))",
+            super::scope_names::names_scope("s.name"),
+            super::names_trusted("d.site")
         )
     } else {
         "false"
@@ -335,11 +312,12 @@ pub fn take_declared_streams() -> Result<bool> {
         return Ok(false);
     }
     let is_scope = super::scope_names::names_scope("l.name");
+    let is_of_definer = super::names_definer("d.site");
     let statement = &format!(
         "DELETE FROM gundb.left_stream l
           WHERE l.declared_by IS NOT NULL
             AND ({is_scope} OR EXISTS (SELECT FROM gundb.definition d WHERE d.type = 'StreamDeclared' AND d.key = l.name
-                           AND d.site IN (SELECT f.site FROM gundb.definer f)))"
+                           AND {is_of_definer}))"
     );
     Ok(change(statement, &[])? > 0)
 }

@@ -1,10 +1,11 @@
 //! Scopes: their declarations, and the tables of their streams.
 
-use crate::catalog::scope_names::{SCOPED, group_of};
+use crate::catalog::scope_names::scoped;
 use crate::catalog::tracked_definitions::read;
 use crate::error::{Error, Result, state};
 use crate::pg::spi::{Arg, arg};
 use gundb_core::StreamId;
+use gundb_core::stream_name::group_of;
 use pgrx::pg_sys::{self, Oid};
 use std::collections::BTreeSet;
 
@@ -31,20 +32,20 @@ impl PartId {
 
 /// Returns the own streams of the tables whose declarations have a member with this text.
 pub fn scoped_with(member: &str, text: &str) -> Result<Vec<String>> {
-    let statement = format!("SELECT DISTINCT key FROM ({SCOPED}) s WHERE data->>$1 = $2 ORDER BY 1");
+    let statement = format!("SELECT DISTINCT key FROM ({}) s WHERE data->>$1 = $2 ORDER BY 1", scoped());
     read(&statement, &[member, text].map(arg::text), |row| row.text(1))
 }
 
 /// Returns true if this site, or a former identity of it, has given a table scopes.
 pub fn has_declared_scopes() -> Result<bool> {
-    let sites = read(&format!("SELECT DISTINCT site FROM ({SCOPED}) s"), &[], |row| row.uuid(1))?;
+    let sites = read(&format!("SELECT DISTINCT site FROM ({}) s", scoped()), &[], |row| row.uuid(1))?;
     Ok(super::own_sites()?.iter().any(|own| sites.contains(own.0.as_bytes())))
 }
 
 /// Returns the own streams of the tables with scopes, each with its group. With a peer, those are left out whose scopes
 /// that peer has declared.
 pub fn scoped_tables(peer: Option<&str>) -> Result<Vec<(String, String)>> {
-    let statement = format!("SELECT DISTINCT key, data->>'group', site FROM ({SCOPED}) s ORDER BY 1, 2");
+    let statement = format!("SELECT DISTINCT key, data->>'group', site FROM ({}) s ORDER BY 1, 2", scoped());
     let mut all = read(&statement, &[], |row| Some((row.text(1)?, row.text(2)?, row.uuid(3)?)))?;
     if let Some(peer) = peer.filter(|_| !all.is_empty())
         && super::keeps_contacts()?
@@ -75,7 +76,7 @@ pub fn scope_tables() -> Result<Vec<Oid>> {
     let mut groups = BTreeSet::from_iter(streams.iter().filter_map(|one| group_of(&one.name)));
     if !groups.is_empty() {
         let tracked = BTreeSet::from_iter(super::tracked_tables()?.into_iter().map(|(_, stream)| stream));
-        let statement = format!("SELECT key, data->>'group' FROM ({SCOPED}) s");
+        let statement = format!("SELECT key, data->>'group' FROM ({}) s", scoped());
         let declared = read(&statement, &[], |row| tracked.get(&row.text(1)?).and(row.text(2)))?;
         groups.retain(|group| declared.iter().any(|other| other == group));
     }
@@ -88,7 +89,7 @@ pub fn scope_tables() -> Result<Vec<Oid>> {
 
 /// Raises an error for the own stream of a table with scopes, whose readers would miss all changes.
 pub fn refuse_if_divided(stream: &str) -> Result<()> {
-    let statement = format!("SELECT data->>'group' FROM ({SCOPED}) s WHERE key = $1");
+    let statement = format!("SELECT data->>'group' FROM ({}) s WHERE key = $1", scoped());
     let Some(group) = read(&statement, &[arg::text(stream)], |row| row.text(1))?.pop() else { return Ok(()) };
     Err(Error::new(state::WRONG_OBJECT, format!("stream \"{stream}\" gets no events, since its table has scopes"))
         .hint(format!("Read a stream \"{group}/VALUE\", in which the table's keys begin with \"{stream}/\"."))

@@ -2,7 +2,6 @@
 
 use crate::catalog::definitions::define;
 use crate::catalog::own_table;
-use crate::catalog::upcasts::{all_definitions, trusted_definitions};
 use crate::error::Result;
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
 use gundb_core::view::shared::{SharedView, SharedViews, VIEW_DEFINED};
@@ -25,13 +24,13 @@ pub fn shared_views() -> Result<SharedViews> {
     if own_table("view_share")?.is_none() {
         return Ok(SharedViews::default());
     }
-    let events = trusted_definitions(None, &[VIEW_DEFINED])?;
+    let events = super::trusted_definitions(None, &[VIEW_DEFINED])?;
     Ok(SharedViews::of(events.iter().map(|event| (event.key.as_str(), event.data.as_str()))))
 }
 
 /// Returns [`shared_views`], and the views that any site has shared, trusted or not. Both are of one moment.
 pub fn trusted_and_all_views() -> Result<[SharedViews; 2]> {
-    let events = all_definitions(None, &[VIEW_DEFINED])?;
+    let events = super::stored_definitions(None, &[VIEW_DEFINED], Mode::Read)?;
     Ok([false, true].map(|of_anybody| {
         let events = events.iter().filter(|event| of_anybody || event.is_trusted);
         SharedViews::of(events.map(|event| (event.key.as_str(), event.data.as_str())))

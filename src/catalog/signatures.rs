@@ -10,8 +10,7 @@ use crate::pg::datum;
 use crate::pg::spi::{self, Mode, arg};
 use gundb_core::{Chain, Dot, LaneKey, SiteId};
 use pgrx::pg_sys::{self, Datum};
-use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
+use std::collections::BTreeMap;
 
 /// Returns whether this database has had a run under a release without signatures.
 pub fn has_unsigned_runs() -> Result<bool> {
@@ -55,12 +54,4 @@ pub fn put_proofs(blocks: &BTreeMap<(LaneKey, u64), Vec<u8>>) -> Result<()> {
 pub fn set_refusal_reason(dot: &Dot, chain: &Chain, reason: &str) -> Result<()> {
     let arguments = [dots([dot].into_iter())?, chains([chain].into_iter())?, arg::text(reason)];
     change("UPDATE gundb.refused SET reason = $3 WHERE dot = ANY ($1) AND chain = ANY ($2)", &arguments).map(drop)
-}
-
-/// Returns the other sites whose definitions count here.
-pub fn definers() -> Result<BTreeSet<SiteId>> {
-    ask(|spi| {
-        let rows = spi.run("SELECT site FROM gundb.definer", &[], Mode::Read, 0)?;
-        Ok(rows.iter().filter_map(|row| row.uuid(1)).map(|site| SiteId(Uuid::from_bytes(site))).collect())
-    })
 }

@@ -1,9 +1,11 @@
 //! Definitions that concern tracked tables: who tracks them and how, blocks of keys, and migrations that have run.
 
 use crate::catalog::definitions::define;
-use crate::catalog::{site_if_any, system_table, text_array_arg};
+use crate::catalog::{last_run, own_table, site_if_any, system_table, text_array_arg};
 use crate::error::{Result, internal};
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
+use crate::state::shared;
+use gundb_core::definitions::{self, Authority};
 use gundb_core::tracked::TABLE_TRACKED;
 use gundb_core::{Hlc, SiteId};
 use serde::Serialize;
@@ -15,9 +17,10 @@ pub struct TableDefinition {
     pub site: SiteId,
     pub hlc: Hlc,
     pub kind: String,
+    pub key: String,
     /// True if its site may define streams here.
     pub is_trusted: bool,
-    data: String,
+    pub(super) data: String,
 }
 
 impl TableDefinition {
@@ -25,22 +28,66 @@ impl TableDefinition {
     pub fn data<T: DeserializeOwned>(&self) -> Option<T> {
         serde_json::from_str(&self.data).ok()
     }
+
+    /// Returns true if its author is a definer, or an identity of this database.
+    pub fn is_by_trusted_site(&self) -> Result<bool> {
+        Ok(self.is_trusted || spi::with_latest_snapshot(super::own_runs)?.iter().any(|(own, _)| *own == self.site))
+    }
+
+    /// Returns true if it counts here, by the table of types.
+    pub fn counts(&self) -> Result<bool> {
+        Ok(definitions::counts(&self.kind, Authority::Stranger)
+            || definitions::counts(&self.kind, Authority::trusted_if(self.is_by_trusted_site()?)))
+    }
 }
 
 /// Returns the definitions with this key and these types, in total order.
 pub fn table_definitions(key: &str, kinds: &[&str]) -> Result<Vec<TableDefinition>> {
-    let kinds = kinds.iter().map(|kind| (*kind).to_owned()).collect::<Vec<_>>();
-    let own = spi::with_latest_snapshot(site_if_any)?;
-    read(
-        "SELECT d.site, d.hlc, d.type, d.data::text, EXISTS (SELECT FROM gundb.definer f WHERE f.site = d.site)
-           FROM gundb.definition d WHERE d.key = $1 AND d.type = ANY ($2) ORDER BY d.hlc, d.site, d.lane, d.seq",
-        &[arg::text(key), text_array_arg(Some(&kinds))],
-        |row| {
-            let site = SiteId(Uuid::from_bytes(row.uuid(1)?));
-            let is_trusted = row.bool(5)? || own == Some(site);
-            Some(TableDefinition { site, hlc: row.hlc(2)?, kind: row.text(3)?, data: row.text(4)?, is_trusted })
-        },
-    )
+    stored_definitions(Some(key), kinds, Mode::Latest)
+}
+
+/// Returns the definitions of these types with one key, or with any, in total order and as of now.
+pub(super) fn stored_definitions(key: Option<&str>, kinds: &[&str], mode: Mode) -> Result<Vec<TableDefinition>> {
+    let statement = format!(
+        "SELECT d.site, d.hlc, d.type, d.key, d.data::text, {}
+           FROM gundb.definition d WHERE {} AND d.type = ANY ($2) ORDER BY d.hlc, d.site, d.lane, d.seq",
+        super::names_definer("d.site"),
+        if key.is_some() { "d.key = $1" } else { "$1 IS NULL" }
+    );
+    let kinds = Vec::from_iter(kinds.iter().map(ToString::to_string));
+    let args = [arg::text_or_null(key), text_array_arg(Some(&kinds))];
+    let definition = |row: Row| {
+        let site = SiteId(Uuid::from_bytes(row.uuid(1)?));
+        Some(TableDefinition {
+            site,
+            hlc: row.hlc(2)?,
+            kind: row.text(3)?,
+            key: row.text(4)?,
+            data: row.text(5)?,
+            is_trusted: row.bool(6)?,
+        })
+    };
+    spi::with_latest_snapshot(|| {
+        if own_table("definition")?.is_none() || own_table("definer")?.is_none() {
+            return Ok(Vec::new());
+        }
+        let mut all: Vec<_> = as_owner(|| {
+            spi::connect(|spi| Ok(spi.run(&statement, &args, mode, 0)?.iter().filter_map(definition).collect()))
+        })?;
+        if !all.is_empty() {
+            // Reads also work on a server that has not preloaded the library.
+            let own = if shared::is_available() { site_if_any()? } else { last_run()?.map(|(site, _)| site) };
+            all.iter_mut().for_each(|one| one.is_trusted |= own == Some(one.site));
+        }
+        Ok(all)
+    })
+}
+
+/// Returns the definitions of streams and views that count here, without a write: a reader may call this.
+pub(super) fn trusted_definitions(stream: Option<&str>, kinds: &[&str]) -> Result<Vec<TableDefinition>> {
+    let mut all = stored_definitions(stream, kinds, Mode::Read)?;
+    all.retain(|one| definitions::counts(&one.kind, Authority::trusted_if(one.is_trusted)));
+    Ok(all)
 }
 
 /// Returns the keys of the definitions of a type.

@@ -64,6 +64,7 @@ pub mod copy_detection;
 pub mod crdt;
 pub mod datum;
 pub mod decimal;
+pub mod definitions;
 pub mod dictionary;
 pub mod digest;
 pub mod epochs;

@@ -98,6 +98,11 @@ impl fmt::Display for StreamName {
     }
 }
 
+/// Returns the first half of a name that could be a scope's, such as `patient` of `patient/north`.
+pub fn group_of(stream: &str) -> Option<&str> {
+    stream.split_once('/').filter(|(_, value)| !value.contains('/')).map(|(group, _)| group)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

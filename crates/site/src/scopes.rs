@@ -38,7 +38,8 @@ pub enum Remark {
 }
 
 impl Groups {
-    /// Reads the declarations. Those of other sites count only if no trusted site has made any.
+    /// Reads the declarations. Those of other sites count only if no trusted site has made any. That is wider
+    /// than the rule for tables, so that a site which only relays scopes knows what its invitations give.
     pub fn read<L: RetainedLog>(log: &L) -> Result<Groups, L::Error> {
         #[derive(Deserialize)]
         struct Listed {
@@ -66,7 +67,7 @@ impl Groups {
 
     /// Returns a table that has rows in a stream, if that is a scope.
     pub fn of_scope(&self, stream: &str) -> Option<&ScopedTable> {
-        let (group, _) = stream.split_once('/').filter(|(_, value)| !value.contains('/'))?;
+        let group = gundb_core::stream_name::group_of(stream)?;
         self.0.iter().find(|table| table.group == group)
     }
 

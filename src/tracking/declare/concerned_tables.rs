@@ -1,22 +1,14 @@
 //! The streams and sequences that new definitions concern. A migration of one table must not cost something for each of
 //! the others.
 //!
-//! Must hold: a type of definition that is not listed here concerns everything.
-//!
 //! Unsafe: the system stream's table.
 
-use crate::catalog::{SCOPES_LISTED, TABLE_SCOPED};
 use crate::error::Result;
 use crate::pg::scan::{self, EventScan, Visibility};
-use crate::tracking::declare::options::definitions::{OPTIONS_CONFIRMED, TABLE_OPTIONS};
-use crate::tracking::keys::ledger::{CLAIMED, GIVEN, INTERLEAVED, REQUESTED, SPENT};
-use crate::tracking::table::declarations::{TABLE_CONFIGURED, TABLE_RENAMED};
 use crate::view::online_build::with_stream;
 use core::ops::ControlFlow;
-use gundb_core::members::ACKNOWLEDGED;
-use gundb_core::migration::SCHEMA_REPORTED;
-use gundb_core::tracked::TABLE_TRACKED;
-use gundb_core::{Lane, STREAM_DECLARED, SiteId};
+use gundb_core::definitions::{self, Concern, TABLE_SCOPED};
+use gundb_core::{Lane, SiteId};
 use pgrx::pg_sys::Oid;
 use std::collections::BTreeSet;
 
@@ -51,15 +43,12 @@ impl Concerned {
     }
 
     fn add(&mut self, kind: &str, key: Option<&str>) {
-        match kind {
-            STREAM_DECLARED | TABLE_TRACKED | TABLE_CONFIGURED | TABLE_OPTIONS | OPTIONS_CONFIRMED | TABLE_SCOPED => {
-                self.has_scopes |= kind == TABLE_SCOPED;
-                self.streams.extend(key.map(str::to_owned))
-            }
-            CLAIMED | REQUESTED | GIVEN | SPENT => self.ledgers.extend(key.map(str::to_owned)),
-            // A `KeysSpent` comes with an interleaving.
-            INTERLEAVED | ACKNOWLEDGED | TABLE_RENAMED | SCHEMA_REPORTED | SCOPES_LISTED => {}
-            _ => self.is_everything = true,
+        self.has_scopes |= kind == TABLE_SCOPED;
+        match definitions::concern(kind) {
+            Concern::Nothing => {}
+            Concern::Stream => self.streams.extend(key.map(str::to_owned)),
+            Concern::Ledger => self.ledgers.extend(key.map(str::to_owned)),
+            Concern::Everything => self.is_everything = true,
         }
     }
 

@@ -144,7 +144,7 @@ fn read_with_schema(name: &str, origin: Option<Uuid>) -> Result<(Ledger, Option<
             },
         );
         if ledger.interleaving().is_some() {
-            return Ok((ledger, definitions::counts(&definition)?.then_some(data.schema)));
+            return Ok((ledger, definition.is_by_trusted_site()?.then_some(data.schema)));
         }
     }
     Ok((ledger, None))

@@ -7,6 +7,7 @@ use crate::error::Result;
 use crate::pg::spi;
 use crate::state::stream;
 use crate::tracking::declare::options::definitions::{self, Confirmation, Declared, OPTIONS_CONFIRMED, TABLE_OPTIONS};
+use gundb_core::definitions::Authority;
 use gundb_core::tracked::options::TableOptions;
 use gundb_core::tracked::{FirstStep, Layout, Layouts, Lineage, Membership, TABLE_TRACKED};
 use gundb_core::{Clock, Hlc, SiteId, as_text};
@@ -99,11 +100,18 @@ impl Declarations {
             definers.extend(definition.is_trusted.then_some(definition.site));
             match definition.kind.as_str() {
                 TABLE_TRACKED => layouts.extend(definition.data().map(|layout| (definition.site, layout))),
-                TABLE_OPTIONS if definitions::counts(&definition)? => declared.extend(definition.data::<Declared>()),
+                TABLE_OPTIONS if definition.counts()? => declared.extend(definition.data::<Declared>()),
                 TABLE_OPTIONS => {}
                 catalog::TABLE_SCOPED => {
-                    // A site that overlooked this would send its rows to all.
-                    let counts = |one: &Scoping| definition.is_trusted || one.origin == definition.site.0;
+                    // Below, only those of the origin that this site has joined, or would join, are kept.
+                    let counts = |one: &Scoping| {
+                        let other =
+                            if one.origin == definition.site.0 { Authority::Origin } else { Authority::Stranger };
+                        gundb_core::definitions::counts(
+                            &definition.kind,
+                            if definition.is_trusted { Authority::Trusted } else { other },
+                        )
+                    };
                     scopings.extend(definition.data().filter(counts));
                     needs_scopes |= definition.is_trusted;
                 }

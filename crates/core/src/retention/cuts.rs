@@ -41,7 +41,7 @@ impl Cuts {
     pub fn read<L: RetainedLog>(log: &L, stream: &str) -> Result<Cuts, L::Error> {
         let (id, mut cuts) = (StreamId::of_name(stream), Vec::new());
         for event in log.standing(log.events_of_key(system_stream(), &Cuts::key(id), usize::MAX)?)? {
-            if event.kind == HISTORY_CUT && (event.dot.site == log.site() || log.is_definer(&event.dot.site)?) {
+            if event.kind == HISTORY_CUT && super::counts(log, &event)? {
                 // A cut in the future would outrank all later ones.
                 cuts.extend(Cut::parse(&event.data).filter(|cut| cut.stream == id && cut.before <= event.hlc));
             }

@@ -4,15 +4,16 @@
 
 use std::collections::BTreeMap;
 
-use super::RetainedLog;
+use super::{RetainedLog, authority_of};
+use crate::definitions::{self, Authority};
 use crate::members::Members;
 use crate::sync::filter::system_stream;
-use crate::tracked::{SCOPES_LISTED, TABLE_SCOPED};
+use crate::tracked::{SCOPES_LISTED, TABLE_SCOPED, TABLE_TRACKED};
 use crate::{Event, SiteId, StreamId, StreamName};
 
 /// Returns the name of the group of a stream that could be a scope. A group is its own group.
 pub fn group_of(stream: &str) -> Option<String> {
-    stream.split_once('/').filter(|(_, value)| !value.contains('/')).map(|(group, _)| format!("{group}/*"))
+    crate::stream_name::group_of(stream).map(|group| format!("{group}/*"))
 }
 
 /// Returns true for the name of a group.
@@ -28,20 +29,31 @@ pub fn covers(name: &str, stream: &str) -> bool {
 
 /// Returns true if a definition makes a stream a scope. One that a device has begun has no definition of its own.
 pub fn lists_scope(event: &Event, stream: &str) -> bool {
-    let data = serde_json::from_str::<serde_json::Value>(&event.data).unwrap_or_default();
-    let group = data.get("group").and_then(|group| group.as_str());
-    event.kind == SCOPES_LISTED && group.is_some_and(|group| covers(&format!("{group}/*"), stream))
+    event.kind == SCOPES_LISTED && text_of(event, "group").is_some_and(|group| covers(&format!("{group}/*"), stream))
 }
 
 /// Returns the name of a table's group, given its own stream. None if the table has no scopes.
 pub fn group_of_table<L: RetainedLog>(log: &L, stream: &str) -> Result<Option<String>, L::Error> {
-    for event in log.events_of_key(system_stream(), stream, usize::MAX)? {
-        if event.kind == TABLE_SCOPED && (event.dot.site == log.site() || log.is_definer(&event.dot.site)?) {
-            let data = serde_json::from_str::<serde_json::Value>(&event.data).unwrap_or_default();
-            return Ok(data.get("group").and_then(|group| group.as_str()).map(|group| format!("{group}/*")));
+    let events = log.events_of_key(system_stream(), stream, usize::MAX)?;
+    let has_joined = |origin: SiteId| {
+        let mut layouts = events.iter().filter(|event| event.kind == TABLE_TRACKED && event.dot.site == log.site());
+        layouts.any(|layout| text_of(layout, "origin") == Some(origin.to_string()))
+    };
+    for event in events.iter().filter(|event| event.kind == TABLE_SCOPED) {
+        let authority = match authority_of(log, event.dot.site)? {
+            Authority::Stranger if has_joined(event.dot.site) => Authority::Origin,
+            other => other,
+        };
+        if definitions::counts(&event.kind, authority) {
+            return Ok(text_of(event, "group").map(|group| format!("{group}/*")));
         }
     }
     Ok(None)
+}
+
+fn text_of(event: &Event, property: &str) -> Option<String> {
+    let data = serde_json::from_str::<serde_json::Value>(&event.data).ok()?;
+    data.get(property)?.as_str().map(str::to_owned)
 }
 
 /// The knowledge of who holds a scope of a closed group, or is to get it.

@@ -66,6 +66,16 @@ pub use status::{Blocker, blockers, finding, gap_text, gaps};
 pub use window::{HoleLimits, Window};
 pub use witness::{acknowledgement_due, promises};
 
+/// Returns what a site's definitions are worth here, apart from tables that this site has joined.
+pub fn authority_of<L: RetainedLog>(log: &L, site: SiteId) -> Result<crate::definitions::Authority, L::Error> {
+    Ok(crate::definitions::Authority::trusted_if(site == log.site() || log.is_definer(&site)?))
+}
+
+/// Returns true if a definition counts here.
+fn counts<L: RetainedLog>(log: &L, event: &Event) -> Result<bool, L::Error> {
+    Ok(crate::definitions::counts(&event.kind, authority_of(log, event.dot.site)?))
+}
+
 /// A log whose lanes may have holes.
 pub trait RetainedLog: Log {
     /// Returns the event at a dot, or else the next one of its lane.

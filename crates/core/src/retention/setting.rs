@@ -233,7 +233,8 @@ pub(super) fn stamp(ms: u64) -> Hlc {
     Hlc::new(ms, 0).unwrap_or(Hlc::MIN)
 }
 
-/// Returns true if any site has made a stream the history of a table.
+/// Returns true if any site has made a stream the history of a table. Even a stranger's word counts, since a
+/// history that is taken for a plain stream would lose events that no cut stands for.
 pub fn is_tracked<L: Log>(log: &L, stream: &str) -> Result<bool, L::Error> {
     if log.events_of_key(system_stream(), stream, usize::MAX)?.iter().any(|event| event.kind == TABLE_TRACKED) {
         return Ok(true);
@@ -266,7 +267,7 @@ impl Settings {
         for event in log.standing(events.extract_if(.., |event| event.kind == HISTORY_CLOSED).collect())? {
             if let Ok(closing) = serde_json::from_str::<Closing>(&event.data)
                 && closing.after_ms.is_none_or(|ms| KEEP_MS.contains(&ms))
-                && (event.dot.site == log.site() || log.is_definer(&event.dot.site)?)
+                && super::counts(log, &event)?
             {
                 closings.entry(closing.stream.clone()).or_default().push((closing, event));
             }

@@ -451,6 +451,10 @@ impl Ready {
 
 /// Appends a definition to the system stream within a transaction.
 pub fn define(writing: &mut StoreTransaction<'_, '_>, kind: &str, key: &str, data: &Value) -> Result<()> {
+    debug_assert!(
+        gundb_core::definitions::is_listed(kind, key),
+        "gundb_core::definitions lacks {kind} with the key {key}"
+    );
     let (kind, key, data, meta) = (kind.to_owned(), Some(key.to_owned()), data.to_string(), "{}".to_owned());
     let event = NewEvent { id: uuid_v7(now_ms())?, kind, key, data, meta };
     append_own(writing, gundb_core::sync::filter::system_stream(), vec![event])

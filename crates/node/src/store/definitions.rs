@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, OnceLock};
 
+use gundb_core::definitions::{self, Authority};
 use gundb_core::retention::{HISTORY_CLOSED, RETENTION_SET};
 use gundb_core::schema::Schema;
 use gundb_core::suggest::similar;
@@ -182,7 +183,8 @@ impl Definitions {
                 self.known.insert(name.id(), name.as_str().to_owned());
                 self.missing.insert(name.as_str().to_owned());
             }
-            TABLE_SCOPED if counts => {
+            // An edge node joins no table, so no site is its origin.
+            TABLE_SCOPED if definitions::counts(TABLE_SCOPED, Authority::trusted_if(counts)) => {
                 let group = data.get("group").and_then(Value::as_str).map(str::to_owned);
                 let (stream, hub, has_gained) = (key.to_owned(), event.dot.site, !data["gained"].is_null());
                 let column = data["column"].as_str().unwrap_or_default().to_owned();

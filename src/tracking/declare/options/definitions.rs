@@ -65,7 +65,7 @@ pub fn standing(key: &str, kinds: &[&str]) -> Result<Vec<TableDefinition>> {
         if definition.kind != TAKEN_BACK {
             standing.push(definition);
         } else if let Some(TakenBack { types }) = definition.data() {
-            let is_of_any_site = counts(&definition)?;
+            let is_of_any_site = definition.is_by_trusted_site()?;
             standing.retain(|one| !(types.contains(&one.kind) && (is_of_any_site || one.site == definition.site)));
         }
     }
@@ -90,18 +90,13 @@ pub fn take_back(key: &str, kinds: &[&str]) -> Result<()> {
     catalog::define_for_table(TAKEN_BACK, key, &TakenBack { types })
 }
 
-/// Returns true if the author of a definition may define here, or is a former identity of this database.
-pub fn counts(definition: &TableDefinition) -> Result<bool> {
-    Ok(definition.is_trusted || identities()?.contains(&definition.site))
-}
-
 fn identities() -> Result<Vec<SiteId>> {
     Ok(spi::with_latest_snapshot(catalog::own_runs)?.into_iter().map(|(site, _)| site).collect())
 }
 
 fn counting(key: &str, kind: &str) -> Result<Vec<TableDefinition>> {
     let all = standing(key, &[kind])?.into_iter();
-    all.filter_map(|one| counts(&one).map(|counts| counts.then_some(one)).transpose()).collect()
+    all.filter_map(|one| one.counts().map(|counts| counts.then_some(one)).transpose()).collect()
 }
 
 /// Returns the options that were given for each table of a schema.

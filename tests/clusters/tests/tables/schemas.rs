@@ -71,3 +71,27 @@ async fn worker_tracks_the_tables_for_which_a_transaction_has_no_locks() {
     assert!((1..TABLES).contains(&tracked), "{tracked} tables were tracked at once");
     until(&site, &format!("SELECT count(*) = {TABLES} FROM gundb.tracked_table")).await;
 }
+
+#[tokio::test]
+async fn all_readers_agree_on_the_scopes_of_a_hub_that_is_no_definer() {
+    const TABLE: &str = "CREATE TABLE sale (id int PRIMARY KEY, shop text)";
+    let server = Cluster::start(&Postgres::fifteen(), &[]);
+    let hub = server.database("hub").await;
+    let shop = server.database("shop").await;
+    hub.run(&format!("{TABLE}; INSERT INTO sale VALUES (1, 'north')")).await;
+    hub.run(r#"SELECT FROM gundb.track_schema(options => '{"sale": {"scope": "shop"}}')"#).await;
+    shop.run(TABLE).await;
+    carry(&hub, &shop).await;
+    shop.run("SELECT FROM gundb.track_schema()").await;
+    until(&shop, "SELECT count(*) = 1 FROM sale").await;
+    // The state of a site that has got the hub's definitions only through a peer with accept => 'own'.
+    shop.run("DELETE FROM gundb.definer").await;
+
+    let shop = server.connect("shop").await;
+    shop.run("INSERT INTO sale VALUES (2, 'north')").await;
+    assert_eq!(shop.number(r#"SELECT count(*) FROM tracked."scope/north" WHERE key = 'sale/2'"#).await, 1);
+    assert_eq!(shop.refusal("SELECT gundb.create_consumer('sales', 'sale')").await, "42809");
+    shop.run("SELECT gundb.close_history('sale', '7 days')").await;
+    let closed = "SELECT data->>'stream' FROM gundb.definition WHERE type = 'HistoryClosed'";
+    assert_eq!(shop.value(closed).await, "scope/*");
+}
