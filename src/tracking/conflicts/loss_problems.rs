@@ -15,6 +15,7 @@ use crate::tracking::table::event_text::{key_texts, text_for};
 use crate::tracking::table::{self, Tracked};
 use gundb_core::health::{Code, Problem};
 use gundb_core::quantity;
+use gundb_core::tracked::names::{is_counter, is_named_like_choice};
 use gundb_core::tracked::{Change, Doubt, Loss};
 use pgrx::pg_sys::AccessShareLock;
 
@@ -134,6 +135,9 @@ fn with_answers(problem: Problem, tracked: &Tracked, column: &Column) -> Result<
         format!("SELECT * FROM gundb.track_schema({schema}, tables => ARRAY[{table}], options => {options});")
     };
     let problem = match column.scale {
+        _ if is_named_like_choice(&column.name) && !is_counter(&column.name) => {
+            problem.advise("Its name suggests a choice, not an amount. See that the value which won is the right one.")
+        }
         Some(_) => problem.command(
             "If the application adds to it, correct the rows, and make it a sum:",
             give("sum", &|it| it.is_sum),

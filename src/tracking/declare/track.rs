@@ -352,7 +352,7 @@ pub fn foretell(present: &Tracked, options: &Options) -> Result<Tracked> {
 
 /// Returns the choices that hold after a call. `plain` is the table without any.
 fn chosen(plain: &Tracked, mut choices: Choices, options: &Options) -> Result<Choices> {
-    choices.clash = options.clash.or(choices.clash);
+    choices.clash = options.clash.map_or(choices.clash, FirstStep::stored);
     choose(plain, &mut choices.sum, options.sum.as_deref(), refuse_sum)?;
     choose(plain, &mut choices.exclude, options.exclude.as_deref(), refuse_exclusion)?;
     match choices.sum.iter().find(|property| choices.exclude.contains(property)) {

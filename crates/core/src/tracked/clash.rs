@@ -60,6 +60,15 @@ pub enum FirstStep {
     Renumber,
     /// The row is deleted.
     Delete,
+    /// The usual order of concessions. It ends an earlier choice, and is never stored.
+    Mildest,
+}
+
+impl FirstStep {
+    /// Returns the choice as it is stored.
+    pub fn stored(self) -> Option<FirstStep> {
+        (self != FirstStep::Mildest).then_some(self)
+    }
 }
 
 /// An event that ends a clash.
@@ -123,7 +132,7 @@ impl<C: Causality> History<'_, C> {
         let mut settlements = match first {
             Some(FirstStep::Delete) => return vec![self.settlement(write.id, Concession::Remove)],
             Some(FirstStep::Renumber) => numbers.by_ref().map(replace).collect(),
-            None => Vec::new(),
+            Some(FirstStep::Mildest) | None => Vec::new(),
         };
         if let Action::Update(update) = &write.action {
             let group = columns.iter().map(|column| &column.name).chain(tied);

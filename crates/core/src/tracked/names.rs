@@ -104,6 +104,16 @@ pub fn is_named_like_number(table: &str, column: &str) -> bool {
     ORDERS.contains(&column.as_str()) || NUMBERS.iter().any(|word| column.strip_suffix(word).is_some_and(is_own))
 }
 
+/// Returns true if a column is named like a number that is set rather than added to.
+pub fn is_named_like_choice(column: &str) -> bool {
+    const CHOSEN: [&str; 33] = [
+        "status", "state", "type", "kind", "level", "priority", "position", "order", "sort", "rank", "mode", "flag",
+        "flags", "price", "rate", "rating", "ratio", "percent", "lft", "rgt", "rght", "left", "right", "depth", "year",
+        "len", "size", "is", "time", "date", "unix", "stage", "weight",
+    ];
+    has_word(column, &CHOSEN)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

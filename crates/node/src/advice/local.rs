@@ -60,6 +60,8 @@ fn why(table: &Table) -> Option<String> {
     }
     let name = snake_case(&table.name);
     match if name == "schema" { "the version of the schema" } else { local_content(&name)? } {
+        // A table such as `rule_queues` only says which rows belong together.
+        _ if is_link(table) => None,
         content if !content.contains("version") => Some(format!("its name suggests {content}")),
         _ => {
             // A table of this name may as well list the versions of a product.

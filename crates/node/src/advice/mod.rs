@@ -46,6 +46,8 @@ use table::Advice;
 const HISTORY: &str = r#"*: an application that looks for its tables in all schemas needs {"history": "%_events"}."#;
 const POLLING: &str = "A program that asks for the rows changed since a time, or above a key, misses those that \
                        arrive late from another site. Clients that sync so must fetch all anew after a cut.";
+const TRANSACTIONS: &str = "gundb can only tell that two sites have done one thing twice if each action of the \
+                            application is one transaction. Django, for example, needs ATOMIC_REQUESTS for that.";
 const OUTSIDE: &str = "Files, search indexes, caches in memory and scheduled jobs lie outside the database, and do not \
                        travel. A history shows neither reads nor all rules that only the code checks: declare those \
                        by \"unique\" and \"check\".";
@@ -65,6 +67,7 @@ pub fn advise(schema: &Schema, holds: &dyn Fn(Rule<'_>) -> Result<bool>, has_all
         advice.numbers(&numbers, &mut numbered);
         if !may_be_local.contains(&table.name) {
             advice.rules(&references, holds)?;
+            advice.circles(holds)?;
         }
         advice.quiet();
         all.push(advice);
@@ -89,7 +92,9 @@ pub fn advise(schema: &Schema, holds: &dyn Fn(Rule<'_>) -> Result<bool>, has_all
     }
     profile.questions = questions::ask(proposals, &schema.site);
     notes.extend(scopes::note(schema));
-    profile.notes.extend(notes::of_nulls(schema).into_iter().chain([HISTORY, POLLING, OUTSIDE].map(str::to_owned)));
+    profile.notes.extend(
+        notes::of_nulls(schema).into_iter().chain([HISTORY, TRANSACTIONS, POLLING, OUTSIDE].map(str::to_owned)),
+    );
     if has_all_notes {
         profile.notes.extend(notes);
     } else {

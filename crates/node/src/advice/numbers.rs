@@ -2,20 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use gundb_core::tracked::names::{has_word, is_counter, is_named_like_number, is_named_like_reference, words};
+use gundb_core::tracked::names::{
+    has_word, is_counter, is_named_like_choice, is_named_like_number, is_named_like_reference, words,
+};
 
 use crate::advice::history::{NumberChange, TIMES_MIN};
 use crate::advice::references::{is_reference, named_parent};
 use crate::advice::schema::{Schema, Table};
 
-/// Words in the names of numbers that count things, and of those that are set rather than added to.
+/// Words in the names of numbers that count things.
 const COUNTING: [&str; 12] =
     ["num", "nb", "count", "total", "balance", "stock", "hits", "views", "visits", "votes", "likes", "editcount"];
-const CHOSEN: [&str; 33] = [
-    "status", "state", "type", "kind", "level", "priority", "position", "order", "sort", "rank", "mode", "flag",
-    "flags", "price", "rate", "rating", "ratio", "percent", "lft", "rgt", "rght", "left", "right", "depth", "year",
-    "len", "size", "is", "time", "date", "unix", "stage", "weight",
-];
 /// The greatest step that is small by itself.
 const SMALL: f64 = 10.0;
 
@@ -114,10 +111,6 @@ fn rounded(number: f64) -> u64 {
 
 pub fn is_named_like_count(column: &str) -> bool {
     is_counter(column) || has_word(column, &COUNTING) && !has_word(column, &["next", "last", "max"])
-}
-
-pub fn is_named_like_choice(column: &str) -> bool {
-    has_word(column, &CHOSEN)
 }
 
 /// Returns true if the name alone is reason to ask, although the number has never changed.

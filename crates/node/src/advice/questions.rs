@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use gundb_core::tracked::options::{TableOptions, listed};
+use gundb_core::tracked::options::{EACH_TABLE, TableOptions, listed};
 use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 
 /// Maximum questions. There are no more topics than that, and the proposals of a topic can share a question.
 const QUESTIONS_MAX: usize = 10;
@@ -116,7 +117,7 @@ impl Topic {
             ),
             Topic::ClashDeletes => (
                 format!("If two sites make the same entry in {it}, may the later one go without a warning?"),
-                "The later row is changed or deleted, and health warns until somebody has looked at it.",
+                "The later row is changed or deleted. Health warns until somebody has looked at it, unless the two were equal.",
             ),
             Topic::ClashRenumbers => (
                 format!("If two sites give the same number in {it}, may the later row get the next free one?"),
@@ -171,6 +172,22 @@ fn named(subjects: &[&str]) -> String {
 impl Question {
     pub fn is_open(&self) -> bool {
         self.answer.is_none()
+    }
+
+    /// Returns the subjects of the choices that the answer does not take, although a table has their options.
+    pub fn still_in_force<'a>(&'a self, tables: &BTreeMap<String, Value>) -> Vec<&'a str> {
+        let includes = |all: &Value, part: &Value| match (all, part) {
+            (Value::Array(all), Value::Array(part)) => part.iter().all(|item| all.contains(item)),
+            _ => all == part,
+        };
+        let is_in_force = |(name, options): (&String, &TableOptions)| {
+            let Value::Object(options) = json!(options) else { return false };
+            let mut meant = tables.iter().filter(|(table, _)| name == EACH_TABLE || *table == name);
+            meant.any(|(_, present)| options.iter().all(|(option, value)| includes(&present[option], value)))
+        };
+        let chosen = self.chosen().unwrap_or_default();
+        let declined = self.if_yes.iter().filter(|(_, choice)| !chosen.iter().any(|it| std::ptr::eq(*it, *choice)));
+        declined.filter(|(_, choice)| choice.options.iter().any(is_in_force)).map(|(subject, _)| &**subject).collect()
     }
 
     /// Returns the choices that the answer takes. The error is a name in the answer that the question lacks.

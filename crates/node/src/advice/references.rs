@@ -2,11 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use gundb_core::tracked::names::{has_word, is_named_like_number, is_named_like_reference, snake_case, words};
+use gundb_core::tracked::names::{
+    has_word, is_named_like_choice, is_named_like_number, is_named_like_reference, snake_case, words,
+};
 use serde_json::Value;
 
 use crate::advice::history::TIMES_MIN;
-use crate::advice::numbers::{is_named_like_choice, is_named_like_count};
+use crate::advice::numbers::is_named_like_count;
 use crate::advice::schema::{Column, Schema, Table};
 
 /// Words in the names of columns that say who.

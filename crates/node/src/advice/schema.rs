@@ -77,8 +77,17 @@ pub struct Column {
 /// A rule that the newest events suggest.
 #[derive(Clone, Copy)]
 pub enum Rule<'a> {
-    Reference { table: &'a Table, column: &'a Column, parent: &'a Table },
-    Unique { table: &'a Table, columns: &'a [String] },
+    Reference {
+        table: &'a Table,
+        column: &'a Column,
+        parent: &'a Table,
+    },
+    Unique {
+        table: &'a Table,
+        columns: &'a [String],
+    },
+    /// The query of a `check`.
+    NoRows(&'a str),
 }
 
 pub struct TableName {
@@ -196,6 +205,7 @@ impl Rule<'_> {
                     table.label
                 )
             }
+            Rule::NoRows(query) => query.to_owned(),
             _ => return Ok(false),
         };
         match connection.value(&format!("SELECT (NOT EXISTS ({breaches}))::text"), &[]) {
@@ -236,6 +246,19 @@ impl Table {
     /// Returns the number of the only column of its key.
     pub fn key_column(&self) -> Option<usize> {
         self.columns.iter().position(|column| matches!(&self.key[..], [only] if *only == column.name))
+    }
+
+    /// Returns a query for the rows that a column leads back to in two or three steps. None for a table that is too
+    /// large to be read after each change.
+    pub fn circles_query(&self, column: &Column) -> Option<String> {
+        self.rows.filter(|rows| *rows <= ROWS_MAX)?;
+        let key = quoted(&self.columns[self.key_column()?].name);
+        let next = quoted(&column.name);
+        let table = &self.label;
+        Some(format!(
+            "SELECT a.{key} FROM {table} a JOIN {table} b ON b.{key} = a.{next} LEFT JOIN {table} c ON c.{key} = b.{next} \
+             WHERE a.{key} <> b.{key} AND a.{key} IN (b.{next}, c.{next})"
+        ))
     }
 
     pub fn gets_null_in_clash(&self, column: &Column) -> bool {

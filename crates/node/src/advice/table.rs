@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use gundb_core::quantity;
 use gundb_core::tracked::FirstStep;
-use gundb_core::tracked::names::{has_word, is_named_like_number, snake_case, tree_columns};
+use gundb_core::tracked::names::{has_word, is_named_like_choice, is_named_like_number, snake_case, tree_columns};
 use gundb_core::tracked::options::{Home, Keys, Quiet, TableOptions, listed};
 use serde_json::Value;
 
 use crate::advice::history::TIMES_MIN;
-use crate::advice::numbers::{Numbers, Place, Verdict, is_named_like_choice};
+use crate::advice::numbers::{Numbers, Place, Verdict};
 use crate::advice::questions::{self, Proposal, Topic};
 use crate::advice::references::{References, is_link, is_person, is_reference, is_time};
 use crate::advice::schema::{Column, Rule, Schema, Table};
@@ -115,7 +115,9 @@ impl<'a> Advice<'a> {
                 Some(verdict @ (Verdict::Sum | Verdict::Unclear)) => {
                     let (before, after) = steps.last().map_or((2.0, 3.0), |step| (step.before, step.after));
                     let both = ((2.0 * after - before) * 1e6).round() / 1e6;
-                    let effect = format!("if two sites each changed it from {before} to {after}, it would be {both}");
+                    let effect = format!(
+                        "if two sites each changed it from {before} to {after}, it would be {both}, also if both meant one act, as one person's vote"
+                    );
                     let (topic, since) = match verdict {
                         Verdict::Sum if steps.is_empty() => {
                             (Topic::MaybeCounter, "it is named like a count".to_owned())
@@ -156,6 +158,32 @@ impl<'a> Advice<'a> {
             if !self.is_declared_unique(&columns) && holds(Rule::Unique { table, columns: &columns })? {
                 let evidence = format!("no two rows agree in \"{}\", since {since}", columns.join("\" and \""));
                 self.set(&TableOptions { unique: Some(vec![columns]), ..Default::default() }, evidence);
+            }
+        }
+        Ok(())
+    }
+
+    /// Declares that rows which refer to their own table form no circle of two or three. Each of two sites can give
+    /// one half of it, as when they merge two tickets into each other.
+    pub fn circles(&mut self, holds: &dyn Fn(Rule<'_>) -> Result<bool>) -> Result<()> {
+        let table = self.table;
+        let is_declared = |column: &Column| {
+            self.options.references.as_ref().and_then(|all| all.get(&column.name)) == Some(&table.name)
+        };
+        let is_to_own_key =
+            |column: &&Column| column.parent == Some((table.name.clone(), false)) || is_declared(column);
+        for column in Vec::from_iter(table.columns.iter().filter(is_to_own_key)) {
+            if !self.assumed.has_home()
+                && let Some(query) = table.circles_query(column)
+                && holds(Rule::NoRows(&query))?
+            {
+                for options in [&mut self.options, &mut self.assumed] {
+                    options
+                        .check
+                        .get_or_insert_default()
+                        .insert(format!("no circle by {}", column.name), query.clone());
+                }
+                self.evidence.push(format!("no rows refer to each other by \"{}\"", column.name));
             }
         }
         Ok(())

@@ -12,7 +12,7 @@ use crate::advice::{self, Profile};
 use crate::command::text::text_of;
 use crate::command::{Context, warn};
 use crate::error::{Error, Kind, Result};
-use crate::site::postgres::connection::{Connection, Record, Value};
+use crate::site::postgres::connection::{Connection, Record, Value, rubbish};
 
 #[derive(Debug, clap::Subcommand)]
 pub enum Table {
@@ -116,9 +116,7 @@ impl Share {
         untracked.iter().for_each(|it| {
             context.warn(&format!("table {} {verb} no longer tracked, since the profile skips it", it.label))
         });
-        for question in profile.questions.iter().filter(|question| question.is_open()) {
-            context.warn(&format!("left off, since it has no answer: {}", question.ask));
-        }
+        self.warn_of_answers(context, connection, &profile)?;
         if rows.iter().any(|row| row.get(1).is_some_and(|result| result == "tracked")) {
             warn_of_lasting(context, &profile);
         }
@@ -128,6 +126,31 @@ impl Share {
             refused => Err(Error::new(Kind::Differs, format!("{} refused", quantity(refused, "table")))
                 .hint("Remove the reasons in the column why, and run the command again.")),
         }
+    }
+
+    /// Warns of questions without an answer, and of options that an earlier yes has left behind.
+    fn warn_of_answers(&self, context: &Context, connection: &Connection, profile: &Profile) -> Result<()> {
+        if profile.questions.is_empty() {
+            return Ok(());
+        }
+        let statement = "SELECT coalesce(jsonb_object_agg(c.relname, gundb.table_options(c.oid)), '{}')::text
+                           FROM pg_class c WHERE c.relnamespace = quote_ident($1)::regnamespace AND c.relkind IN ('r', 'p')";
+        let row = connection.row(statement, &[Value::Text(&self.schema)])?;
+        let tables = serde_json::from_str(row.text(0)?).map_err(rubbish)?;
+        for question in &profile.questions {
+            match &question.still_in_force(&tables)[..] {
+                [] if question.is_open() => {
+                    context.warn(&format!("left off, since it has no answer: {}", question.ask))
+                }
+                [] => {}
+                subjects => warn(
+                    context,
+                    &format!("the option for {} stays in force, although its answer is not yes", subjects.join(", ")),
+                    r#"To end it, give it another value under "options", such as "sum": [], "home": false or "clash": "mildest"."#,
+                ),
+            }
+        }
+        Ok(())
     }
 }
 

@@ -173,7 +173,11 @@ impl<'a> Plan<'a> {
     fn changes_choices(&self) -> bool {
         self.tracked.as_deref().is_some_and(|tracked| {
             self.request.choices(Some(tracked)) != chosen_columns(tracked)
-                || self.request.options.clash.is_some_and(|clash| Some(clash) != tracked.declarations.choices().clash)
+                || self
+                    .request
+                    .options
+                    .clash
+                    .is_some_and(|clash| clash.stored() != tracked.declarations.choices().clash)
         })
     }
 

@@ -91,7 +91,7 @@ async fn advised_options_end_the_harm_at_two_sites() {
             "sequence numbering_*: at a second site, it would give 1000001 next, so forms need room for that",
             "outbox: 0 rows of outbox would not travel, nor would later ones",
             "version: 1 row of version would not travel, nor would later ones",
-            "project.num_issues: if two sites each changed it from 4 to 5, it would be 6",
+            "project.num_issues: if two sites each changed it from 4 to 5, it would be 6, also if both meant one act, as one person's vote",
             "invoice: a second site could not change or delete the 5 rows that exist now",
             "invoice_line: at a second site, every action would fail that adds, changes or deletes one of its rows for a row of invoice that exists now",
             "team_user: of two rows that agree in team_id, uid, the later would be deleted",
@@ -351,4 +351,51 @@ async fn commands_work_for_the_roles_of_the_manual_and_refusals_name_the_missing
     }
     has(String::from_utf8(watcher.run(&["health"], "").stdout).unwrap(), "durability");
     has(app.fails(&["invite", "b", "--address", "postgres://a.example/a"]).1, "gundb.grant_admin does not allow it");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn circles_warn_and_an_answer_that_is_taken_back_is_not_passed_over() {
+    const TABLES: &str = "
+        CREATE TABLE queue (id serial PRIMARY KEY);
+        CREATE TABLE ticket (id serial PRIMARY KEY, merged_to int REFERENCES ticket);
+        CREATE TABLE reply_queues (id serial PRIMARY KEY, ticket_id int REFERENCES ticket,
+                                   queue_id int REFERENCES queue, UNIQUE (ticket_id, queue_id))";
+    let server = Cluster::start(&Postgres::fifteen(), &[]);
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("mine.json");
+    let (a, b) = (site(&server, "a").await, site(&server, "b").await);
+    let [at_a, at_b] = ["a", "b"].map(|name| Store { at: url(server.home(), "postgres", name) });
+    let share = |store: &Store, profile: &Value| {
+        std::fs::write(&file, profile.to_string()).unwrap();
+        let output = store.run(&["table", "share", "public", "--profile", file.to_str().unwrap()], "");
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stderr).unwrap()
+    };
+    a.run(&format!("{TABLES}; INSERT INTO ticket VALUES (DEFAULT), (DEFAULT)")).await;
+    b.run(TABLES).await;
+    at_a.says(&["table", "share", "public"]);
+    let mut profile = advice(&at_a);
+    assert_eq!(
+        effects(&profile),
+        ["reply_queues: of two rows that agree in ticket_id, queue_id, the later would be deleted"]
+    );
+
+    const STAYS: &str = "the option for reply_queues stays in force";
+    for (answer, stays) in [(json!(false), false), (json!(true), false), (json!(false), true), (json!(null), true)] {
+        profile["questions"][0]["answer"] = answer;
+        let said = share(&at_a, &profile);
+        assert_eq!((said.contains(STAYS), said.contains("left off")), (stays, false), "{said}");
+    }
+    profile["options"]["reply_queues"] = json!({"clash": "mildest"});
+    has(share(&at_a, &profile), "left off");
+    assert_eq!(a.value("SELECT gundb.table_options('reply_queues') ? 'clash'").await, "f");
+
+    carry(&a, &b).await;
+    share(&at_b, &profile);
+    agree(&[&a, &b]).await;
+    until(&a, "SELECT count(first_count) = 1 FROM gundb.table_rule").await;
+    a.run("UPDATE ticket SET merged_to = 2 WHERE id = 1").await;
+    b.run("UPDATE ticket SET merged_to = 1 WHERE id = 2").await;
+    meet(&[&a, &b]).await;
+    until(&a, "SELECT count(*) = 1 FROM gundb.problem WHERE code = 'rule_broken' AND message LIKE '%no circle%'").await;
 }

@@ -34,9 +34,10 @@ pub fn options_in_words(options: &TableOptions) -> Vec<String> {
             _ => None,
         },
         list(listed(&options.series)).map(|all| format!("Series, with a range for each site: {all}.")),
-        options.clash.map(|step| match step {
-            FirstStep::Delete => "A clash deletes the later row.".to_owned(),
-            FirstStep::Renumber => "A clash renumbers the later row.".to_owned(),
+        options.clash.and_then(|step| match step {
+            FirstStep::Delete => Some("A clash deletes the later row.".to_owned()),
+            FirstStep::Renumber => Some("A clash renumbers the later row.".to_owned()),
+            FirstStep::Mildest => None,
         }),
         groups(listed(&options.tied)).map(|all| format!("Tied: {all}.")),
         match &options.quiet {
