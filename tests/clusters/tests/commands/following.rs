@@ -134,8 +134,8 @@ async fn follower_that_was_cut_off_runs_each_step_among_its_events() {
     has(pair.at(0).says(&["schema", "status"]), "contains null values");
     let (web, browser, cookie) = super::console::log_in_at(&pair.at(0));
     let page = browser.page("/tables", &cookie);
-    has(&page, "Step 5 fails at <bdi>north</bdi>");
-    has(&page, "cannot follow the schema: step 5");
+    has(page.clone(), "Step 5 fails at <bdi>north</bdi>");
+    has(page, "cannot follow the schema: step 5");
     drop(web);
     pair.assert_data_flows().await;
 
