@@ -118,6 +118,8 @@ definition_types! {
     ORDER_LIMITED = OrderLimited, "orders/", Anybody, Everything;
     /// The time for which a site keeps a stream's events.
     RETENTION_SET = RetentionSet, "retention/", Anybody, Everything;
+    /// An administrator has approved a deletion. It only records that.
+    DELETION_APPROVED = DeletionApproved, "retention/", Anybody, Everything;
     /// The time after which a table's history is cut.
     HISTORY_CLOSED = HistoryClosed, "retention/", Definer, Everything;
     /// A cut of a table's history. The key ends with the id of its stream.
