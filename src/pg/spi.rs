@@ -9,11 +9,12 @@ use crate::pg::datum::{array, bytes_of, fixed, text_of, varlena};
 use crate::pg::executor::own_statement;
 use crate::pg::guc::{GucGuard, ReplicaRole};
 use core::ffi::{c_char, c_int, c_long};
-use gundb_core::{Chain, Clock, Hlc, Lane};
+use gundb_core::{Chain, Clock, Hlc, Lane, Run, SiteId, StreamId};
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
 use std::ffi::CStr;
+use uuid::Uuid;
 
 // Unguarded bindings, so that `try_pg` receives the complete error.
 unsafe extern "C-unwind" {
@@ -68,6 +69,12 @@ pub mod arg {
     pub fn text_or_null(value: Option<&str>) -> Arg {
         Arg { oid: pg_sys::TEXTOID, value: value.map(|value| varlena(value.as_bytes())) }
     }
+    pub fn bytea(value: &[u8]) -> Arg {
+        Arg { oid: pg_sys::BYTEAOID, value: Some(varlena(value)) }
+    }
+    pub fn int4(value: i32) -> Arg {
+        Arg { oid: pg_sys::INT4OID, value: Some(Datum::from(value)) }
+    }
     pub fn int8(value: i64) -> Arg {
         Arg { oid: pg_sys::INT8OID, value: Some(Datum::from(value)) }
     }
@@ -82,6 +89,12 @@ pub mod arg {
     }
     pub fn uuid(value: &[u8; 16]) -> Arg {
         Arg { oid: pg_sys::UUIDOID, value: Some(fixed(value)) }
+    }
+    pub fn site(site: SiteId) -> Arg {
+        uuid(site.0.as_bytes())
+    }
+    pub fn stream(stream: StreamId) -> Arg {
+        uuid(stream.0.as_bytes())
     }
     pub fn of(oid: Oid, value: Option<Datum>) -> Arg {
         Arg { oid, value }
@@ -392,6 +405,22 @@ impl Row {
     pub fn uuid(&self, column: usize) -> Option<[u8; 16]> {
         // SAFETY: as for `text`.
         self.datum(column).map(|datum| unsafe { crate::pg::datum::uuid_bytes(datum) })
+    }
+
+    pub fn id(&self, column: usize) -> Option<Uuid> {
+        self.uuid(column).map(Uuid::from_bytes)
+    }
+
+    pub fn site(&self, column: usize) -> Option<SiteId> {
+        self.id(column).map(SiteId)
+    }
+
+    pub fn stream(&self, column: usize) -> Option<StreamId> {
+        self.id(column).map(StreamId)
+    }
+
+    pub fn run(&self, column: usize) -> Option<Run> {
+        Run::new(self.int8(column)? as u64)
     }
 
     pub fn hlc(&self, column: usize) -> Option<Hlc> {
