@@ -45,7 +45,10 @@ pub struct Review {
 impl Review {
     pub fn begin() -> Result<Review> {
         let mut left = Vec::new();
-        if catalog::find_extension()?.is_some() && catalog::notes_contested()? && !catalog::is_being_restored()? {
+        if catalog::find_extension()?.is_some()
+            && catalog::Feature::ContestedKeys.is_installed()
+            && !catalog::is_being_restored()?
+        {
             left.extend(catalog::views()?.iter().map(|view| view.relation));
             left.extend(catalog::tracked_tables()?.iter().map(|(table, _)| *table));
             let gone = catalog::contested_relations()?.into_iter().filter(|relation| !left.contains(relation));
@@ -57,7 +60,7 @@ impl Review {
     /// Begins to count the new conflicts in the tables of these streams.
     pub fn of_news(streams: &BTreeSet<String>) -> Result<Review> {
         let mut left = Vec::new();
-        if catalog::find_extension()?.is_some() && catalog::takes_options()? {
+        if catalog::find_extension()?.is_some() && catalog::Feature::TableOptions.is_installed() {
             left = match streams.contains(SYSTEM_STREAM) {
                 true => catalog::tracked_tables()?.into_iter().map(|(table, _)| table).collect(),
                 false => {

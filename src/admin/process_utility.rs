@@ -235,7 +235,7 @@ unsafe fn moved(node: *const pg_sys::Node) -> Result<()> {
 }
 
 fn is_view(table: Oid) -> Result<bool> {
-    Ok(catalog::has_views()? && catalog::view_of_table(table)?.is_some())
+    Ok(catalog::Feature::Views.is_installed() && catalog::view_of_table(table)?.is_some())
 }
 
 /// Makes the worker check peers and deferred work again after a restore has loaded gundb's tables, which were empty at

@@ -81,7 +81,7 @@ sql_function! {
         }
         let comes_back = catalog::take_stream(name)?;
         transaction::with(|t| t.peers_changed |= comes_back);
-        if comes_back && catalog::keeps_keys()? {
+        if comes_back && catalog::Feature::Keys.is_installed() {
             warn_of_own_events(name)?;
         }
         // Other sites may have shared views of the stream.

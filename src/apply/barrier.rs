@@ -19,7 +19,7 @@ pub struct Barrier {
 
 impl Barrier {
     pub fn read(own: SiteId) -> Result<Barrier> {
-        if catalog::schema_stream()?.is_none() || !catalog::has_schema_notes()? {
+        if catalog::schema_stream()?.is_none() || !catalog::Feature::SchemaNotes.is_installed() {
             return Ok(Barrier::default());
         }
         let author = Following::read()?.map_or(Some(own), |following| following.author.map(SiteId));

@@ -1,7 +1,7 @@
 //! Consumers: durable positions, each moved in the transaction of its caller.
 
 use crate::catalog::argument::{texts, uuids};
-use crate::catalog::{clock_arg, own_table, text_array_arg};
+use crate::catalog::{Feature, clock_arg, text_array_arg};
 use crate::error::{Error, Result, state};
 use crate::pg::datum;
 use crate::pg::spi::{self, Mode, Spi, arg, as_owner};
@@ -139,14 +139,14 @@ pub fn move_consumer(name: &str, position: &Clock) -> Result<()> {
 
 /// Returns the furthest position from which a consumer was moved back.
 pub fn furthest_position(name: &str) -> Result<Clock> {
-    let note = if super::keeps_keys()? { super::trust_note(&furthest_note(name))? } else { None };
+    let note = if Feature::Keys.is_installed() { super::trust_note(&furthest_note(name))? } else { None };
     Ok(note.and_then(|note| serde_json::from_str::<String>(&note).ok()?.parse().ok()).unwrap_or_default())
 }
 
 /// Notes a position that a locked consumer is moved back from. It may still have copies of those events.
 pub fn note_furthest_position(name: &str, position: &Clock) -> Result<()> {
     let note = serde_json::Value::from(furthest_position(name)?.join(position).to_string()).to_string();
-    if super::keeps_keys()? { super::set_trust_note(&furthest_note(name), Some(&note)) } else { Ok(()) }
+    if Feature::Keys.is_installed() { super::set_trust_note(&furthest_note(name), Some(&note)) } else { Ok(()) }
 }
 
 fn furthest_note(name: &str) -> String {
@@ -162,7 +162,7 @@ pub fn drop_consumer(name: &str) -> Result<()> {
     })?;
     super::parked::delete_parked_and_watch(name)?;
     super::set_returned_work(name, None)?;
-    if super::keeps_keys()? {
+    if Feature::Keys.is_installed() {
         super::set_trust_note(&furthest_note(name), None)?;
     }
     set_skips_reverted(name, false)
@@ -170,8 +170,7 @@ pub fn drop_consumer(name: &str) -> Result<()> {
 
 /// Returns whether a consumer skips reverted events.
 fn skips_reverted(spi: &Spi, name: &str) -> Result<bool> {
-    // Versions before 0.3.1 have no such table, until ALTER EXTENSION UPDATE.
-    if own_table("consumer_option")?.is_none() {
+    if !Feature::ConsumerOptions.is_installed() {
         return Ok(false);
     }
     let statement = "SELECT reverted = 'skip' FROM gundb.consumer_option WHERE name = $1";
@@ -181,7 +180,7 @@ fn skips_reverted(spi: &Spi, name: &str) -> Result<bool> {
 
 /// Sets whether a locked consumer skips reverted events.
 pub fn set_skips_reverted(name: &str, skips: bool) -> Result<()> {
-    if own_table("consumer_option")?.is_none() {
+    if !Feature::ConsumerOptions.is_installed() {
         return Ok(());
     }
     delete_all_skipped(name)?;

@@ -2,15 +2,10 @@
 //! are expected (`gundb.expected_contact`).
 
 use super::private::{ask, change};
-use crate::catalog::{has_function, own_table};
+use crate::catalog::{Feature, has_function};
 use crate::error::Result;
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
 use gundb_core::sync::message::Hello;
-
-/// Returns false for an extension before 0.4.0, which has neither table.
-pub fn keeps_contacts() -> Result<bool> {
-    Ok(own_table("contact")?.is_some())
-}
 
 /// Returns false for an extension before 0.5.0, whose queries know only the table.
 pub(super) fn reads_signs_of_life() -> bool {
@@ -40,7 +35,7 @@ pub fn peer_records() -> Result<String> {
                              s.bytes_received, s.round_trip_ms, s.skew_ms, s.pid, s.paused_since, s.paused_reason
                         FROM gundb.peer_state s FULL JOIN gundb.contact c USING (name, role))"
     );
-    Ok(if keeps_contacts()? { completed } else { "gundb.peer_state".to_owned() })
+    Ok(if Feature::Contacts.is_installed() { completed } else { "gundb.peer_state".to_owned() })
 }
 
 /// Copies a peer's last contact from `gundb.peer_state`, at most every ten minutes unless the peer has changed.
@@ -62,7 +57,7 @@ pub(super) fn keep_contact(name: &str, role: &str) -> Result<()> {
 pub fn note_carried_hello(peer: &str, hello: &Hello, now_ms: u64) -> Result<Option<u64>> {
     // A hello that this site has kept for itself has no time.
     let Some(written_ms) = Some(hello.now_ms.min(now_ms)).filter(|ms| *ms > 0) else { return Ok(None) };
-    if !keeps_contacts()? {
+    if !Feature::Contacts.is_installed() {
         return Ok(Some(written_ms));
     }
     let statement = "INSERT INTO gundb.contact AS c VALUES ($1, '', $2, $3, $4, to_timestamp($5 / 1000.0), $6)
@@ -79,7 +74,11 @@ pub fn note_carried_hello(peer: &str, hello: &Hello, now_ms: u64) -> Result<Opti
 
 /// Deletes the records of the sites that have connected to this one, since a copy of a site does not wait for them.
 pub fn delete_inbound_contacts() -> Result<()> {
-    if keeps_contacts()? { change("DELETE FROM gundb.contact WHERE role <> ''", &[]).map(drop) } else { Ok(()) }
+    if Feature::Contacts.is_installed() {
+        change("DELETE FROM gundb.contact WHERE role <> ''", &[]).map(drop)
+    } else {
+        Ok(())
+    }
 }
 
 /// Sets the interval within which a sign of life is expected of a site.
@@ -91,7 +90,8 @@ pub fn set_expected_contact(name: &str, within_ms: u64) -> Result<()> {
 
 /// Restores the default interval of a site. Returns whether it had another.
 pub fn delete_expected_contact(name: &str) -> Result<bool> {
-    Ok(keeps_contacts()? && change("DELETE FROM gundb.expected_contact WHERE name = $1", &[arg::text(name)])? > 0)
+    Ok(Feature::Contacts.is_installed()
+        && change("DELETE FROM gundb.expected_contact WHERE name = $1", &[arg::text(name)])? > 0)
 }
 
 /// Returns whether a code was made for this name.

@@ -3,9 +3,9 @@
 //! Must hold: notes are read and removed through the snapshot by which their events are read. A note that it does not
 //! show stays.
 
-use crate::catalog::PartId;
 use crate::catalog::argument::{hlcs, texts};
-use crate::catalog::{own_table, table_label};
+use crate::catalog::table_label;
+use crate::catalog::{Feature, PartId};
 use crate::error::Result;
 use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner, as_table_owner};
 use gundb_core::Hlc;
@@ -13,11 +13,6 @@ use gundb_core::StreamId;
 use gundb_core::tracked::{ACT, CLASH, DELETED, INSERTED, Loss, MOVED, UPDATED};
 use pgrx::pg_sys::{self, Oid};
 use std::collections::{BTreeMap, BTreeSet};
-
-/// Returns false for an extension before 0.3.4, which notes nothing.
-pub fn notes_contested() -> Result<bool> {
-    Ok(own_table("contested")?.is_some())
-}
 
 pub fn note_contested(relation: Oid, stream: StreamId, keys: &[String]) -> Result<()> {
     if keys.is_empty() {
@@ -29,24 +24,17 @@ pub fn note_contested(relation: Oid, stream: StreamId, keys: &[String]) -> Resul
 
 /// Like [`note_contested`]. Of two events that are in conflict, the later one is not before `since`.
 pub fn note_contested_since(relation: Oid, stream: StreamId, keys: &[String], since: Option<Hlc>) -> Result<()> {
-    let (Some(since), true) = (since, keeps_since()?) else { return note_contested(relation, stream, keys) };
+    let (Some(since), true) = (since, Feature::ContestedSince.is_installed()) else {
+        return note_contested(relation, stream, keys);
+    };
     let args = [arg::oid(relation), arg::uuid(stream.0.as_bytes()), texts_of(keys), super::hlc_arg(since)?];
     write("INSERT INTO gundb.contested SELECT $1, $2, unnest($3), $4", &args)
-}
-
-/// Returns false for an extension before 0.6.0.
-pub fn keeps_losses() -> Result<bool> {
-    Ok(own_table("losses_watched")?.is_some())
-}
-
-fn keeps_since() -> Result<bool> {
-    super::has_own_column("contested", c"since")
 }
 
 /// Returns the least stamp in the notes of a tracked table's key: [`Hlc::MAX`] without a note, and None if any of its
 /// events may be in conflict.
 pub fn contested_since(table: Oid, key: &str) -> Result<Option<Hlc>> {
-    if !keeps_since()? {
+    if !Feature::ContestedSince.is_installed() {
         return Ok(None);
     }
     let statement = "
@@ -227,9 +215,9 @@ pub fn review_keys(
     keys: &[String],
     mut contested: BTreeMap<String, KeyNote>,
 ) -> Result<()> {
-    let has_results = super::takes_options()?;
+    let has_results = Feature::TableOptions.is_installed();
     let results = if has_results { "since, lost, overlapping, is_given_twice" } else { "NULL, NULL, NULL, NULL" };
-    let has_losses = keeps_losses()?;
+    let has_losses = Feature::Losses.is_installed();
     let losses = if has_losses { "losses" } else { "NULL" };
     let statement = format!(
         "SELECT key, ctid::text, {results}, {losses} FROM gundb.contested WHERE relation = $1 AND key = ANY ($2) AND stream = $3"
@@ -271,7 +259,7 @@ pub fn review_keys(
 
 /// Takes back the counts of keys whose conflicts were closed, so that the worker counts them again.
 pub fn uncount(table: Oid, stream: StreamId, keys: &[String]) -> Result<()> {
-    if !super::takes_options()? || keys.is_empty() {
+    if !Feature::TableOptions.is_installed() || keys.is_empty() {
         return Ok(());
     }
     let statement = "UPDATE gundb.contested SET (lost, overlapping, is_given_twice) = (NULL, NULL, NULL)
@@ -330,7 +318,7 @@ pub fn search_again(table: Oid) -> Result<()> {
 
 /// Makes the worker count the conflicts of all noted keys of a table again.
 pub fn count_again(table: Oid) -> Result<()> {
-    let losses = if keeps_losses()? { "|| losses" } else { "" };
+    let losses = if Feature::Losses.is_installed() { "|| losses" } else { "" };
     let statement = format!(
         "INSERT INTO gundb.contested SELECT relation, stream, key, since FROM gundb.contested
           WHERE relation = $1 AND overlapping {losses} <> '{{}}'"
@@ -385,7 +373,7 @@ fn write(statement: &str, args: &[Arg]) -> Result<()> {
 }
 
 fn run<T>(mode: Mode, statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
-    if !notes_contested()? {
+    if !Feature::ContestedKeys.is_installed() {
         return Ok(Vec::new());
     }
     as_owner(|| spi::connect(|spi| Ok(spi.run(statement, args, mode, 0)?.iter().filter_map(of_row).collect())))

@@ -2,8 +2,8 @@
 //!
 //! Unsafe: a lookup without a statement.
 
-use super::retention::{holes, read, retains, write};
-use crate::catalog::{StreamTable, lookup, scoped_in, streams, tracked_at};
+use super::retention::{holes, read, write};
+use crate::catalog::{Feature, StreamTable, lookup, scoped_in, streams, tracked_at};
 use crate::error::{Result, internal};
 use crate::pg::datum::bytes_of;
 use crate::pg::spi::arg;
@@ -47,7 +47,7 @@ pub fn cut(stream: StreamId, purpose: CutFor) -> Result<Option<Cut>> {
         }
         Ok(())
     };
-    if retains()? {
+    if Feature::Retention.is_installed() {
         // SAFETY: the first column of the table and its index.
         unsafe { lookup::each(("stream_cut", "stream_cut_pkey"), vec![lookup::is_site(0, &stream)], note)? };
     }

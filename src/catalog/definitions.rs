@@ -1,7 +1,7 @@
 //! Definitions: events of the system stream. Its table is created with the first of them, because a table created by
 //! CREATE EXTENSION would have its trigger before a dump's data is restored, and refuse that data.
 
-use crate::catalog::{QualifiedName, StreamKind, StreamTable, create_stream_table, lock_streams};
+use crate::catalog::{Feature, QualifiedName, StreamKind, StreamTable, create_stream_table, lock_streams};
 use crate::error::{Error, Result, state};
 use crate::pg::boundary::stop_reason;
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
@@ -255,7 +255,7 @@ pub fn site_names(only: Option<&SiteId>) -> Result<Vec<SiteName>> {
         Vec::from_iter(names.0.into_iter().map(|(site, one)| SiteName { site, name: one.name, is_own: one.is_own }));
     let own = super::site_if_any()?.filter(|own| only.is_none_or(|only| only == own));
     if let Some(site) = own.filter(|own| names.iter().all(|named| named.site != *own))
-        && super::keeps_signatures()?
+        && Feature::Signatures.is_installed()
         && let Some(note) = super::trust_note(&first_name_note(&site))?
     {
         names.extend(serde_json::from_str(&note).ok().map(|name| SiteName { site, name, is_own: false }));

@@ -2,7 +2,7 @@
 //!
 //! Must hold: a baseline is added with the first block that needs it, under the lock on blocks, and never changes.
 
-use crate::catalog::{extension, own_table};
+use crate::catalog::extension;
 use crate::error::{Failure, Result, internal};
 use crate::pg::datum;
 use crate::pg::spi::{self, Mode, Row, arg};
@@ -13,11 +13,6 @@ use gundb_core::epochs::Baselines;
 pub(super) struct BaselineTable;
 
 impl BaselineTable {
-    /// Returns false for an extension before 0.5.0.
-    pub fn exists() -> Result<bool> {
-        Ok(own_table("epoch_baseline")?.is_some())
-    }
-
     /// Returns the baseline of a block that was read in this mode.
     pub fn get(id: u64, mode: Mode) -> Result<Clock> {
         let found = select("SELECT id, clock FROM gundb.epoch_baseline WHERE id = $1 LIMIT 1", id, mode)?.pop();

@@ -4,8 +4,8 @@
 
 use crate::catalog::argument::{hlcs, int8s, uuids};
 use crate::catalog::epoch_baselines::BaselineTable;
-use crate::catalog::epochs::{base_clock, epoch, has_bases, incomplete, run_of};
-use crate::catalog::{extension, hlc_arg};
+use crate::catalog::epochs::{base_clock, epoch, incomplete, run_of};
+use crate::catalog::{Feature, extension, hlc_arg};
 use crate::error::{Result, internal};
 use crate::pg::datum;
 use crate::pg::spi::{self, Arg, Mode, Row, Spi, arg, as_owner};
@@ -27,29 +27,9 @@ const ENDED_MAX: i64 = 16;
 /// Maximum blocks thinned in one transaction.
 const THINNED_MAX: i64 = 20;
 
-/// Returns whether the table of blocks exists. It does once the extension is updated to the library's version.
-fn has_blocks() -> bool {
-    blocks_table() != pg_sys::Oid::INVALID
-}
-
-/// Returns whether the table of blocks has the column `thinned`. It does once the extension is updated to the library's
-/// version.
-fn can_thin() -> bool {
-    // SAFETY: a catalog cache lookup.
-    unsafe { pg_sys::get_attnum(blocks_table(), c"thinned".as_ptr()) != pg_sys::InvalidAttrNumber as i16 }
-}
-
-fn blocks_table() -> pg_sys::Oid {
-    // SAFETY: catalog cache lookups.
-    unsafe {
-        let schema = pg_sys::get_namespace_oid(c"gundb".as_ptr(), true);
-        pg_sys::get_relname_relid(c"epoch_block".as_ptr(), schema)
-    }
-}
-
 /// Returns those of the epochs that are packed.
 pub(super) fn packed_epochs(wanted: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>> {
-    if wanted.is_empty() || !has_blocks() {
+    if wanted.is_empty() || !Feature::EpochBlocks.is_installed() {
         return Ok(Vec::new());
     }
     as_owner(|| spi::connect(|spi| find_in_blocks(spi, wanted)))
@@ -84,7 +64,7 @@ fn find_in_blocks(spi: &Spi, wanted: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord
 
 /// Returns this site's blocks before and after a stamp.
 pub(super) fn blocks_around(spi: &Spi, stamp: Hlc) -> Result<Vec<EpochBlock>> {
-    if !has_blocks() {
+    if !Feature::EpochBlocks.is_installed() {
         return Ok(Vec::new());
     }
     let rows = spi.run(
@@ -101,7 +81,7 @@ pub(super) fn blocks_around(spi: &Spi, stamp: Hlc) -> Result<Vec<EpochBlock>> {
 /// Packs some epochs of a run that has at least `rows_min` rows, or else of runs that have ended. Returns false if
 /// there is no such run. Only one transaction may pack at a time.
 pub fn pack_epochs(rows_min: i64) -> Result<bool> {
-    if !has_blocks() {
+    if !Feature::EpochBlocks.is_installed() {
         return Ok(false);
     }
     spi::connect(|spi| {
@@ -138,7 +118,7 @@ pub fn pack_epochs(rows_min: i64) -> Result<bool> {
 /// Run numbers are random, so the run that last got a row counts as its site's present one. If that is wrong, as it may
 /// be after a restore, the next epoch of the present run is stored whole.
 fn pack_ended_runs(spi: &Spi) -> Result<bool> {
-    if !BaselineTable::exists()? {
+    if !Feature::EpochBaselines.is_installed() {
         return Ok(false);
     }
     let runs = spi.run(
@@ -163,7 +143,7 @@ fn pack_ended_runs(spi: &Spi) -> Result<bool> {
 fn pack_run(spi: &Spi, of_run: Epoch, last: i64) -> Result<()> {
     let (site, run, first) =
         (arg::uuid(of_run.site.0.as_bytes()), arg::int8(of_run.run.number() as i64), of_run.number as i64);
-    let base = if has_bases()? { "base" } else { "NULL::pg_catalog.int8" };
+    let base = if Feature::EpochBases.is_installed() { "base" } else { "NULL::pg_catalog.int8" };
     let rows = spi.run(
         "SELECT number, clock, since, later FROM gundb.epoch_block WHERE site = $1 AND run = $2 AND number <= $3
           ORDER BY number DESC LIMIT 1",
@@ -245,7 +225,7 @@ pub struct OldEpochs {
 /// Returns some epochs of one run that began before a stamp and have not been thinned. There are none while a
 /// transaction is open that began before the stamp, because its events may refer to any of them.
 pub fn old_epochs(before: Hlc) -> Result<Option<OldEpochs>> {
-    if !can_thin() {
+    if !Feature::EpochThinning.is_installed() {
         return Ok(None);
     }
     spi::connect(|spi| {
@@ -305,7 +285,7 @@ pub fn epochs_to_thin(first: Epoch, last: u64) -> Result<OldEpochs> {
 pub fn thin_epochs(old: &OldEpochs, mut kept: BTreeSet<u64>) -> Result<()> {
     let run = [arg::uuid(old.site.0.as_bytes()), arg::int8(old.run.number() as i64)];
     spi::connect(|spi| {
-        if has_bases()? {
+        if Feature::EpochBases.is_installed() {
             let bases = spi.run("SELECT base FROM gundb.epoch WHERE site = $1 AND run = $2", &run, Mode::Latest, 0)?;
             kept.extend(bases.iter().filter_map(|row| row.int8(1)).map(|base| base as u64));
         }
@@ -331,7 +311,8 @@ pub fn thin_epochs(old: &OldEpochs, mut kept: BTreeSet<u64>) -> Result<()> {
 fn block_args([site, run]: [Arg; 2], blocks: &[EpochBlock]) -> Result<[Arg; 6]> {
     let (mut clocks, mut later) = (Vec::new(), Vec::new());
     for block in blocks {
-        let relative = if BaselineTable::exists()? { block.encode_relative(&mut BaselineTable)? } else { None };
+        let relative =
+            if Feature::EpochBaselines.is_installed() { block.encode_relative(&mut BaselineTable)? } else { None };
         let clock = if relative.is_some() { &Clock::new() } else { &block.first.clock };
         clocks.push(Some(datum::varlena(&clock.encode())));
         later.push(Some(datum::varlena(relative.as_ref().unwrap_or(&block.later))));

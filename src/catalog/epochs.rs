@@ -9,7 +9,7 @@
 use crate::catalog::argument::{hlcs, int8s, uuids};
 use crate::catalog::epoch_blocks::{blocks_around, damaged, packed_epochs};
 use crate::catalog::epoch_table::{self, write_directly};
-use crate::catalog::{extension, hlc_arg, keeps_contacts, lookup};
+use crate::catalog::{Feature, extension, hlc_arg, lookup};
 use crate::error::{Result, internal};
 use crate::pg::datum;
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
@@ -24,11 +24,6 @@ use uuid::Uuid;
 const REPEATED_BYTES_MAX: usize = 700;
 /// Entries up to which an epoch of another run is stored whole, which saves looking for a base.
 const WHOLE_MAX: usize = 64;
-
-/// Returns whether rows can have a base. They can once the extension is updated to the library's version.
-pub(super) fn has_bases() -> Result<bool> {
-    keeps_contacts()
-}
 
 /// A row of `gundb.epoch`.
 #[derive(Clone)]
@@ -45,7 +40,7 @@ impl EpochRow {
     /// Returns the row of a later epoch of the run, whose clock adds these entries.
     pub fn followed_by(&self, number: u64, added: &Clock, since: Option<Hlc>) -> Result<EpochRow> {
         let epoch = Epoch { number, ..self.epoch };
-        Ok(match self.is_large() && has_bases()? {
+        Ok(match self.is_large() && Feature::EpochBases.is_installed() {
             true => EpochRow { epoch, base: Some(self.epoch.number), since, clock: added.clone() },
             false => EpochRow { epoch, base: self.base, since, clock: self.clock.join(added) },
         })
@@ -262,7 +257,7 @@ pub fn insert_epochs(rows: &[EpochRow]) -> Result<()> {
         hlcs(rows.iter().map(|row| row.since))?,
         arg::array(pg_sys::INT8OID, rows.iter().map(|row| row.base.map(|base| Datum::from(base as i64)))),
     ];
-    let (column, value) = if has_bases()? { (", base", ", unnest($6)") } else { ("", "") };
+    let (column, value) = if Feature::EpochBases.is_installed() { (", base", ", unnest($6)") } else { ("", "") };
     let statement = format!(
         "INSERT INTO gundb.epoch (site, run, number, clock, since{column})
          SELECT unnest($1), unnest($2), unnest($3), unnest($4), unnest($5){value}"

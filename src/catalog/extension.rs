@@ -177,19 +177,3 @@ pub fn is_newer_than_library(version: &str) -> bool {
     let parts = |version: &str| version.split('.').map(|part| part.parse::<u64>().unwrap_or(0)).collect::<Vec<_>>();
     parts(version) > parts(env!("CARGO_PKG_VERSION"))
 }
-
-/// Returns false for an extension before 0.3.3, which has no keys.
-pub fn keeps_keys() -> Result<bool> {
-    Ok(own_table("trust_note")?.is_some())
-}
-
-/// Returns whether the extension's version has signatures.
-pub fn keeps_signatures() -> Result<bool> {
-    Ok(own_table("signature")?.is_some())
-}
-
-/// Returns true if one of gundb's tables has a column; not before ALTER EXTENSION UPDATE, if it is new.
-pub fn has_own_column(table: &str, column: &CStr) -> Result<bool> {
-    // SAFETY: a catalog cache lookup.
-    Ok(own_table(table)?.is_some_and(|table| unsafe { pg_sys::get_attnum(table, column.as_ptr()) } != 0))
-}

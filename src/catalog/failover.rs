@@ -1,7 +1,7 @@
 //! The things that a failover or a restore can make count twice.
 
 use crate::catalog::private::ask;
-use crate::catalog::{set_trust_note, trust_notes};
+use crate::catalog::{Feature, set_trust_note, trust_notes};
 use crate::error::Result;
 use crate::pg::spi::{Mode, Row, arg};
 use gundb_core::migration::SCHEMA_REPORTED;
@@ -59,11 +59,15 @@ pub fn consumers_before(stamp: Hlc) -> Result<Vec<EarlierConsumer>> {
 /// Notes that events written from a stamp on have come back, which may be a consumer's work; or ends that.
 pub fn set_returned_work(consumer: &str, since: Option<Hlc>) -> Result<()> {
     let note = since.map(|since| serde_json::json!([consumer, since.time_text()]).to_string());
-    if super::keeps_keys()? { set_trust_note(&format!("{RETURNED_WORK}{consumer}"), note.as_deref()) } else { Ok(()) }
+    if Feature::Keys.is_installed() {
+        set_trust_note(&format!("{RETURNED_WORK}{consumer}"), note.as_deref())
+    } else {
+        Ok(())
+    }
 }
 
 /// Returns those consumers, each with that time.
 pub fn returned_work() -> Result<Vec<(String, String)>> {
-    let notes = if super::keeps_keys()? { trust_notes(RETURNED_WORK)? } else { Vec::new() };
+    let notes = if Feature::Keys.is_installed() { trust_notes(RETURNED_WORK)? } else { Vec::new() };
     Ok(notes.iter().filter_map(|note| serde_json::from_str(note).ok()).collect())
 }

@@ -3,7 +3,7 @@
 //! Must hold: appenders neither wait for each other here, nor fail at SERIALIZABLE.
 
 use super::private::change;
-use crate::catalog::{lookup, own_table};
+use crate::catalog::{Feature, lookup};
 use crate::error::Result;
 use crate::pg::datum::{text_of, uuid_bytes};
 use crate::pg::scan::{self, Visibility};
@@ -38,7 +38,7 @@ pub fn ignored_notes(relation: Oid) -> Result<Notes> {
 
 /// Notes events that a relation ignores.
 pub fn note_ignored(relation: Oid, found: &[Ignored], is_reverted: impl FnMut(&Uuid) -> Result<bool>) -> Result<()> {
-    if found.is_empty() || own_table(TABLE)?.is_none() {
+    if found.is_empty() || !Feature::IgnoredEvents.is_installed() {
         return Ok(());
     }
     let statement = "INSERT INTO gundb.ignored_event (relation, message, id) VALUES ($1, $2, $3)";
@@ -50,7 +50,7 @@ pub fn note_ignored(relation: Oid, found: &[Ignored], is_reverted: impl FnMut(&U
 
 /// Deletes the notes of a relation.
 pub fn clear_ignored(relation: Oid) -> Result<()> {
-    if own_table(TABLE)?.is_none() || ignored_notes(relation)?.is_empty() {
+    if !Feature::IgnoredEvents.is_installed() || ignored_notes(relation)?.is_empty() {
         return Ok(());
     }
     let statement = "DELETE FROM gundb.ignored_event WHERE relation = $1";

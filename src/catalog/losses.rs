@@ -1,7 +1,7 @@
 //! The losses in the [notes of contested keys](super::contested), and the excluded values of moving rows.
 
+use crate::catalog::Feature;
 use crate::catalog::argument::texts;
-use crate::catalog::contested::keeps_losses;
 use crate::catalog::extension::read_unlogged;
 use crate::catalog::tracked_schemas::select;
 use crate::error::Result;
@@ -56,7 +56,7 @@ pub fn has_synced_since(site: &SiteId, at_ms: u64) -> Result<bool> {
 }
 
 fn read<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
-    if keeps_losses()? { as_owner(|| select(statement, args, of_row)) } else { Ok(Vec::new()) }
+    if Feature::Losses.is_installed() { as_owner(|| select(statement, args, of_row)) } else { Ok(Vec::new()) }
 }
 
 /// The values of a row's excluded columns, by their properties.
@@ -93,5 +93,5 @@ pub fn delete_own_values(stream: StreamId, key: &str) -> Result<()> {
 
 fn change<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
     let run = |spi: &spi::Spi| Ok(spi.run(statement, args, Mode::Latest, 0)?.iter().filter_map(of_row).collect());
-    if keeps_losses()? { as_owner(|| spi::connect(run)) } else { Ok(Vec::new()) }
+    if Feature::Losses.is_installed() { as_owner(|| spi::connect(run)) } else { Ok(Vec::new()) }
 }

@@ -1,7 +1,7 @@
 //! Queries of the monitoring functions on gundb's own tables.
 
 use crate::catalog::peer_states::invited_sessions;
-use crate::catalog::{keeps_sqlstates, peer_records, shares_tables};
+use crate::catalog::{Feature, peer_records};
 use crate::error::Result;
 
 /// A query and its tables, which are locked first so that the query never waits for a lock.
@@ -98,12 +98,12 @@ pub const PEERS_ALONE: Monitored = Monitored {
 /// Returns the queries for pending work by kind. $1 is the role; $2 is true if it may see all entries, not only those
 /// of its own views. $3 has the UUIDs of the streams whose keys and values it may see in them, as texts; NULL is all.
 pub fn pending() -> Result<impl Iterator<Item = &'static Monitored>> {
-    let staged = if keeps_sqlstates()? { &STAGED } else { &STAGED_BEFORE_0_3_1 };
+    let staged = if Feature::StagedSqlstates.is_installed() { &STAGED } else { &STAGED_BEFORE_0_3_1 };
     Ok(PENDING
         .iter()
         .chain([staged])
-        .chain(super::has_view_notes()?.then_some(&FAILED_ROWS))
-        .chain(shares_tables()?.then_some(&LATE_ROWS))
+        .chain(Feature::ViewNotes.is_installed().then_some(&FAILED_ROWS))
+        .chain(Feature::SharedTables.is_installed().then_some(&LATE_ROWS))
         .chain(super::forgets()?.then_some(&FORGET_DUE)))
 }
 

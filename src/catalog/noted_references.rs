@@ -1,8 +1,8 @@
 //! The table `gundb.forget_reference`: events of forgotten rows, cut down to the columns that foreign keys refer to.
 //! An extension before 0.4.0 has none.
 
+use crate::catalog::Feature;
 use crate::catalog::forgotten::{byteas, damaged};
-use crate::catalog::own_table;
 use crate::error::Result;
 use crate::pg::spi::{self, Mode, Row, Spi, arg, as_owner};
 use gundb_core::record::{decode_event, encode_event};
@@ -33,5 +33,5 @@ pub fn delete_noted_references(events: &[Event]) -> Result<()> {
 
 /// Runs `f` as the extension's owner, if the table exists.
 fn with_table<T: Default>(f: impl FnOnce(&Spi) -> Result<T>) -> Result<T> {
-    if own_table("forget_reference")?.is_none() { Ok(T::default()) } else { as_owner(|| spi::connect(f)) }
+    if !Feature::NotedReferences.is_installed() { Ok(T::default()) } else { as_owner(|| spi::connect(f)) }
 }

@@ -3,18 +3,14 @@
 use crate::catalog::argument::clock_arg;
 use crate::catalog::scope_names::scoped;
 use crate::catalog::tracked_definitions::read;
-use crate::catalog::{own_table, table_label, views_of};
+use crate::catalog::{Feature, table_label, views_of};
 use crate::error::Result;
 use crate::pg::spi::arg;
 use gundb_core::Clock;
 
-pub fn keeps_old_streams() -> Result<bool> {
-    Ok(own_table("old_stream")?.is_some())
-}
-
 /// Returns the events that need no copy; None until this site has switched the stream's table.
 pub fn copied_events(stream: &str) -> Result<Option<Clock>> {
-    if !keeps_old_streams()? {
+    if !Feature::OldStreams.is_installed() {
         return Ok(None);
     }
     let statement = "SELECT copied FROM gundb.old_stream WHERE stream = $1";
@@ -35,7 +31,7 @@ pub fn groups_after_backup() -> Result<Vec<String>> {
             AND key NOT IN (SELECT stream FROM gundb.old_stream) ORDER BY 1",
         scoped()
     );
-    if keeps_old_streams()? { read(&statement, &[], |row| row.text(1)) } else { Ok(Vec::new()) }
+    if Feature::OldStreams.is_installed() { read(&statement, &[], |row| row.text(1)) } else { Ok(Vec::new()) }
 }
 
 /// Names the views and consumers of a stream.

@@ -1,7 +1,7 @@
 //! Queries for the orphans of one foreign key, and the counts that the worker keeps (`gundb.orphan_count`).
 
+use crate::catalog::Feature;
 use crate::catalog::argument::texts;
-use crate::catalog::contested::keeps_losses;
 use crate::catalog::tracked_schemas::select;
 use crate::error::Result;
 use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner};
@@ -24,7 +24,7 @@ pub struct Link {
 
 /// Returns the foreign keys for which `gundb.orphans` lists rows of a table, or of untracked tables.
 pub fn links_of(table: Oid) -> Result<Vec<Link>> {
-    if !super::takes_options()? {
+    if !Feature::TableOptions.is_installed() {
         return Ok(Vec::new());
     }
     let statement = "
@@ -86,7 +86,7 @@ pub fn is_indexed(link: &Link) -> Result<bool> {
 
 /// Returns the query for the orphans of a foreign key among the rows `c` that meet a condition.
 pub fn orphan_query(foreign_key: Oid, condition: &str) -> Result<Option<String>> {
-    if !keeps_losses()? {
+    if !Feature::Losses.is_installed() {
         return Ok(Some(format!("SELECT * FROM gundb.orphans_by({}, false)", foreign_key.to_u32())));
     }
     let args = [arg::oid(foreign_key), arg::text(condition)];
@@ -114,7 +114,7 @@ pub fn orphan_count(link: &Link) -> Result<Option<OrphanCount>> {
     let count = |row: Row| {
         Some(OrphanCount { orphans: row.int8(1)?.unsigned_abs(), age_ms: row.int8(2).map(i64::unsigned_abs) })
     };
-    if keeps_losses()? { as_owner(|| Ok(select(statement, &ids(link), count)?.pop())) } else { Ok(None) }
+    if Feature::Losses.is_installed() { as_owner(|| Ok(select(statement, &ids(link), count)?.pop())) } else { Ok(None) }
 }
 
 /// Records the orphans of a link, and whether a walk has just ended.

@@ -4,7 +4,7 @@
 //! one that was returned, has no `retry_at`.
 
 use crate::catalog::argument::uuids;
-use crate::catalog::{clock_arg, own_table};
+use crate::catalog::{Feature, clock_arg};
 use crate::error::{Result, internal};
 use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner};
 use gundb_core::fold::revert_id;
@@ -36,11 +36,6 @@ pub struct Parked {
     /// The parked event that this one reverts.
     pub behind: Option<Uuid>,
     pub is_due: bool,
-}
-
-/// Returns false for versions before 0.4.0, until ALTER EXTENSION UPDATE.
-pub fn parks() -> Result<bool> {
-    Ok(own_table("consumer_parked")?.is_some())
 }
 
 /// Runs a statement. Returns the number of its rows.
@@ -134,7 +129,9 @@ impl<'a> ParkedKey<'a> {
 /// Returns whether a locked consumer has parked events. Deletes the rows of those that earlier transactions returned.
 pub fn has_parked(consumer: &str) -> Result<bool> {
     let args = [arg::text(consumer)];
-    if !parks()? || write("SELECT FROM gundb.consumer_parked WHERE consumer = $1 LIMIT 1", &args)? == 0 {
+    if !Feature::Parking.is_installed()
+        || write("SELECT FROM gundb.consumer_parked WHERE consumer = $1 LIMIT 1", &args)? == 0
+    {
         return Ok(false);
     }
     let statement = "DELETE FROM gundb.consumer_parked WHERE consumer = $1 AND is_returned
@@ -165,7 +162,7 @@ pub fn make_due(consumer: &str, id: Option<Uuid>) -> Result<usize> {
 
 /// Returns the number of a consumer's parked events.
 pub fn count_parked(consumer: &str) -> Result<usize> {
-    if !parks()? {
+    if !Feature::Parking.is_installed() {
         return Ok(0);
     }
     write("SELECT FROM gundb.consumer_parked WHERE consumer = $1 AND NOT is_returned", &[arg::text(consumer)])
@@ -175,7 +172,7 @@ pub fn count_parked(consumer: &str) -> Result<usize> {
 ///
 /// Rows that a consumer has locked are skipped. That consumer erases them when it reads the order.
 pub fn erase_reasons(consumer: Option<&str>, stream: StreamId, ids: &BTreeSet<Uuid>) -> Result<()> {
-    if !parks()? {
+    if !Feature::Parking.is_installed() {
         return Ok(());
     }
     let statement = "
@@ -195,7 +192,7 @@ pub fn touch_consumer(name: &str) -> Result<()> {
 
 /// Deletes a consumer's parked events and its interval.
 pub(super) fn delete_parked_and_watch(name: &str) -> Result<()> {
-    if parks()? {
+    if Feature::Parking.is_installed() {
         write("DELETE FROM gundb.consumer_parked WHERE consumer = $1", &[arg::text(name)])?;
         write("DELETE FROM gundb.consumer_watch WHERE name = $1", &[arg::text(name)])?;
     }
@@ -211,7 +208,7 @@ pub fn set_overdue(name: &str, overdue: Option<Datum>) -> Result<()> {
 
 /// Sets the clock up to which a locked consumer has found nothing more to return.
 pub fn set_examined(name: &str, examined: &Clock) -> Result<()> {
-    if !parks()? {
+    if !Feature::Parking.is_installed() {
         return Ok(());
     }
     let statement = "INSERT INTO gundb.consumer_watch AS w (name, examined) VALUES ($1, $2)

@@ -1,8 +1,8 @@
 //! Status of peers, recorded by the worker and by sessions.
 
 use crate::catalog::argument::{clock_arg, text_array_arg};
-use crate::catalog::contacts::{keep_contact, keeps_contacts, peer_records};
-use crate::catalog::{extension, peer_clocks, read_unlogged};
+use crate::catalog::contacts::{keep_contact, peer_records};
+use crate::catalog::{Feature, extension, peer_clocks, read_unlogged};
 use crate::error::{Result, internal};
 use crate::pg::datum;
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
@@ -88,7 +88,7 @@ impl PeerFilters {
 /// Writes the status of a peer.
 pub(super) fn write_peer_status(note: &PeerStatusUpdate) -> Result<()> {
     let clock_type = extension()?.clock_type;
-    let is_current = keeps_contacts()?;
+    let is_current = Feature::Contacts.is_installed();
     let large = note.holds.as_ref().filter(|holds| is_current && peer_clocks::is_large(holds));
     let holds = note.holds.as_ref().filter(|_| large.is_none()).map(clock_arg).transpose()?;
     let args = [
@@ -225,8 +225,8 @@ pub fn held_by_peers() -> Result<Vec<PeerProgress>> {
                           s.their_push, s.their_pull, s.their_accept = 'any', s.more, s.recency FROM ",
         invited_sessions!("said")
     );
-    let invited = if super::keeps_keys()? { invited } else { "" };
-    let more = if keeps_contacts()? { "s.holds_more" } else { "NULL::gundb.clock" };
+    let invited = if Feature::Keys.is_installed() { invited } else { "" };
+    let more = if Feature::Contacts.is_installed() { "s.holds_more" } else { "NULL::gundb.clock" };
     read_unlogged(|| {
         spi::with_latest_snapshot(|| {
             spi::connect(|spi| {
@@ -463,9 +463,12 @@ pub fn take_pause_of(peer: &str) -> Result<Option<String>> {
 /// was any.
 pub fn delete_states(condition: &str, args: &[spi::Arg]) -> Result<bool> {
     let of_gone = "WHERE (name, role) IN (SELECT name, role FROM gone)";
-    let contacts =
-        if keeps_contacts()? { format!("contacts AS (DELETE FROM gundb.contact {of_gone}),") } else { String::new() };
-    let transfers = match super::keeps_transfers()? {
+    let contacts = if Feature::Contacts.is_installed() {
+        format!("contacts AS (DELETE FROM gundb.contact {of_gone}),")
+    } else {
+        String::new()
+    };
+    let transfers = match Feature::Transfers.is_installed() {
         true => {
             "transfers AS (DELETE FROM gundb.transfer t USING gone g
                                 WHERE t.peer = concat_ws('/', nullif(g.role, ''), g.name)),"

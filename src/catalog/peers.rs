@@ -1,9 +1,9 @@
 //! Peers: configuration of those that this site connects to, and grants for those that connect to it.
 
 use crate::catalog::argument::text_array_arg;
-use crate::catalog::peer_states;
 use crate::catalog::private::{ask, change};
 use crate::catalog::tables::quote_identifier;
+use crate::catalog::{Feature, peer_states};
 use crate::error::{Error, Result, internal, state};
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
 use gundb_core::sync::filter::Filter;
@@ -112,7 +112,7 @@ pub fn delete_peer(name: &str) -> Result<()> {
     super::set_peer_secret(name, None)?;
     change("DELETE FROM gundb.peer WHERE name = $1", &[arg::text(name)])?;
     change("DELETE FROM gundb.inbox WHERE peer = $1", &[arg::text(name)])?;
-    if super::keeps_transfers()? {
+    if Feature::Transfers.is_installed() {
         change("DELETE FROM gundb.transfer WHERE peer = $1", &[arg::text(name)])?;
     }
     peer_states::delete_states("s.name = $1 AND s.role = ''", &[arg::text(name)]).map(drop)

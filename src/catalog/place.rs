@@ -1,5 +1,6 @@
 //! The place from which this database last exchanged events, and open sessions of copies of a site.
 
+use crate::catalog::Feature;
 use crate::error::{Result, internal};
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
 use gundb_core::copy_detection::Location;
@@ -21,7 +22,8 @@ pub struct Recorded {
 
 /// Returns the recorded place, as of now. There is none after restoring a dump, for example.
 pub fn recorded_place() -> Result<Option<Recorded>> {
-    let first = if super::keeps_losses()? { "first_timeline, first_directory" } else { "NULL::bigint, NULL::text" };
+    let first =
+        if Feature::Losses.is_installed() { "first_timeline, first_directory" } else { "NULL::bigint, NULL::text" };
     let statement = format!(
         "SELECT system, timeline, database, directory, host, held_by, is_verified,
                 pg_catalog.floor(extract(epoch FROM since) * 1000)::bigint, {first} FROM gundb.place"
@@ -82,7 +84,7 @@ pub fn record_place(place: &Location, first: &Location, decision: PlaceDecision<
             arg::bool(decision == PlaceDecision::TakenOver),
         ],
     )?;
-    if super::keeps_losses()? {
+    if Feature::Losses.is_installed() {
         let args = [arg::int8(first.timeline.into()), arg::text_or_null(first.directory.as_deref())];
         super::private::change("UPDATE gundb.place SET (first_timeline, first_directory) = ($1, $2)", &args)?;
     }
@@ -98,7 +100,7 @@ pub fn last_parting(site: &SiteId) -> Result<Option<Hlc>> {
     let taken_over = "SELECT pg_catalog.floor(extract(epoch FROM since) * 1000)::bigint FROM gundb.place";
     let (named, taken_over) = super::private::ask(|spi| {
         let named = spi.run(named, &[arg::uuid(site.0.as_bytes())], Mode::Read, 1)?.first().and_then(|row| row.hlc(1));
-        let has_place = has_place()?;
+        let has_place = Feature::Place.is_installed();
         let taken_over = if has_place { spi.run(taken_over, &[], Mode::Read, 1)?.first() } else { None };
         Ok((named, taken_over.and_then(|row| row.int8(1))))
     })?;
@@ -115,15 +117,11 @@ pub fn database_name(oid: u32) -> Result<Option<String>> {
 
 /// Deletes the recorded place, because this database is being restored from a dump.
 pub fn delete_place() -> Result<()> {
-    if has_place()? { super::private::change("DELETE FROM gundb.place", &[]).map(drop) } else { Ok(()) }
-}
-
-/// Returns whether the installed version of the extension records the place.
-pub fn has_place() -> Result<bool> {
-    spi::connect(|spi| {
-        let rows = spi.run("SELECT pg_catalog.to_regclass('gundb.place') IS NOT NULL", &[], Mode::Read, 1)?;
-        Ok(rows.first().and_then(|row| row.bool(1)).unwrap_or(false))
-    })
+    if Feature::Place.is_installed() {
+        super::private::change("DELETE FROM gundb.place", &[]).map(drop)
+    } else {
+        Ok(())
+    }
 }
 
 /// Returns the processes in which other runs of a site have open sessions here, whichever side connected.

@@ -1,6 +1,6 @@
 //! Reducers: checks of their functions, and the dependency of a view on its reducer.
 
-use crate::catalog::table_label;
+use crate::catalog::{Feature, table_label};
 use crate::error::{Error, Result, internal, state};
 use crate::pg::spi::{self, Mode, arg, as_table_owner};
 use pgrx::pg_sys::Oid;
@@ -76,7 +76,7 @@ pub fn tie_reducer(relation: Oid, name: &str) -> Result<()> {
 
 /// Returns the table of the reducer view that has this column default.
 pub fn tied_by(default: Oid) -> Result<Option<String>> {
-    if !super::has_views()? {
+    if !Feature::Views.is_installed() {
         return Ok(None);
     }
     spi::as_owner(|| {

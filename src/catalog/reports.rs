@@ -1,7 +1,7 @@
 //! Reports of other sites (`gundb.report`), and the facts of this site's own.
 
 use super::private::{ask, change};
-use crate::catalog::{keeps_contacts, own_table, read_unlogged};
+use crate::catalog::{Feature, read_unlogged};
 use crate::error::{Result, internal};
 use crate::pg::datum::varlena;
 use crate::pg::spi::{Mode, Row, arg};
@@ -15,11 +15,6 @@ use uuid::Uuid;
 
 /// Longest time for which the reports of a site whose condition stays the same are kept only in shared memory.
 const STORE_EVERY_MS: u64 = 3_600_000;
-
-/// Returns false for an extension before 0.3.4, which keeps no reports.
-pub fn keeps_reports() -> Result<bool> {
-    Ok(own_table("report")?.is_some())
-}
 
 /// Returns the report of one site, or of all.
 pub fn reports(site: Option<SiteId>) -> Result<Vec<HeldReport>> {
@@ -93,7 +88,7 @@ pub const LINK_TABLES: &[&str] = &["peer", "expected_contact"];
 pub fn links() -> Result<Vec<Link>> {
     let age = |time: &str| format!("abs(date_part('epoch', clock_timestamp() - {time}) * 1000)::bigint");
     let [since, contact, known] = ["s.since", "s.last_contact", "coalesce(p.added, e.since)"].map(age);
-    let (expected, is_gap, of_last_round) = match keeps_contacts()? {
+    let (expected, is_gap, of_last_round) = match Feature::Contacts.is_installed() {
         true => (
             "gundb.expected_contact",
             "(s.site, s.last_error) IN (SELECT t.site, t.last_error FROM gundb.peer_states() t WHERE t.is_gap)",
@@ -147,7 +142,7 @@ fn rows_as<T: DeserializeOwned>(query: &str) -> Result<Vec<T>> {
 pub fn outdated_sites() -> Result<BTreeSet<SiteId>> {
     let mut software = super::peer_software()?;
     software.retain(|_, software| !software.is_empty());
-    for held in if keeps_reports()? { reports(None)? } else { Vec::new() } {
+    for held in if Feature::Reports.is_installed() { reports(None)? } else { Vec::new() } {
         // Either may be the staler one, and no site goes back to an earlier version.
         let reported = Report::decode(&held.bytes).map(|report| report.software);
         software.extend(

@@ -3,7 +3,7 @@
 //! Unsafe: a lookup without a statement.
 
 use super::argument::{dots, hlc_arg, lane_arg, text_array_arg};
-use crate::catalog::{StreamTable, lookup, own_table, read_unlogged, table_label};
+use crate::catalog::{Feature, StreamTable, lookup, own_table, read_unlogged, table_label};
 use crate::error::{Result, internal};
 use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner, as_table_owner};
 use gundb_core::retention::{Cause, Hole, Removal};
@@ -15,11 +15,6 @@ use std::collections::BTreeSet;
 use uuid::Uuid;
 
 const HOLES: &str = "SELECT stream, site, lane, anchor, first, hlc, chain, cause FROM gundb.hole";
-
-/// Returns whether the extension's version has retention.
-pub fn retains() -> Result<bool> {
-    Ok(own_table("stream_window")?.is_some())
-}
 
 /// Returns the holes of a stream, or of all, in the active snapshot.
 pub fn holes(stream: Option<StreamId>) -> Result<Vec<Hole>> {
@@ -49,7 +44,7 @@ fn has_rows(stream: StreamId) -> Result<bool> {
         found = true;
         Ok(())
     };
-    if retains()? {
+    if Feature::Retention.is_installed() {
         // SAFETY: the first column of the table and its index.
         unsafe { lookup::each(("hole", "hole_pkey"), vec![lookup::is_site(0, &stream)], note)? };
     }
@@ -83,20 +78,15 @@ pub fn clear_holes(stream: &str) -> Result<()> {
     let statement =
         "WITH cuts AS (DELETE FROM gundb.stream_cut WHERE stream = $1) DELETE FROM gundb.hole WHERE stream = $1";
     let stream = [arg::uuid(StreamId::of_name(stream).0.as_bytes())];
-    if counts_dropped()? {
+    if Feature::DroppedCounts.is_installed() {
         write("DELETE FROM gundb.dropped_key WHERE stream = $1", &stream)?;
     }
     write(statement, &stream)
 }
 
-/// Returns false for an extension before 0.5.0.
-fn counts_dropped() -> Result<bool> {
-    Ok(own_table("dropped_key")?.is_some())
-}
-
 /// Returns the counts of some entries of a stream, in the active snapshot.
 pub fn dropped_counts(stream: StreamId, entries: &[i64]) -> Result<Counts> {
-    if entries.is_empty() || !counts_dropped()? {
+    if entries.is_empty() || !Feature::DroppedCounts.is_installed() {
         return Ok(Counts::new());
     }
     let statement = "SELECT entry, count FROM gundb.dropped_key WHERE stream = $1 AND entry = ANY ($2::bigint[])";
@@ -112,7 +102,7 @@ pub fn set_dropped_counts(stream: StreamId, counts: &Counts) -> Result<()> {
         INSERT INTO gundb.dropped_key SELECT $1, entry, count FROM new WHERE count > 0
             ON CONFLICT (stream, entry) DO UPDATE SET count = excluded.count";
     let args = [arg::uuid(stream.0.as_bytes()), numbers(counts.keys()), numbers(counts.values())];
-    if counts_dropped()? { write(statement, &args) } else { Ok(()) }
+    if Feature::DroppedCounts.is_installed() { write(statement, &args) } else { Ok(()) }
 }
 
 /// Returns the number of a key's events that were dropped, in the active snapshot.
@@ -237,7 +227,7 @@ fn hole(row: Row) -> Option<Hole> {
 }
 
 pub(super) fn read<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
-    if !retains()? {
+    if !Feature::Retention.is_installed() {
         return Ok(Vec::new());
     }
     let of_row = |row: Row| of_row(row).ok_or_else(|| internal(format!("damaged row in: {statement}")));
@@ -245,7 +235,7 @@ pub(super) fn read<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Opt
 }
 
 pub(super) fn write(statement: &str, args: &[Arg]) -> Result<()> {
-    if retains()? {
+    if Feature::Retention.is_installed() {
         as_owner(|| spi::connect(|spi| spi.run(statement, args, Mode::Latest, 0).map(drop)))
     } else {
         Ok(())

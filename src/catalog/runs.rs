@@ -1,6 +1,6 @@
 //! Runs of this site, the stored clock mark, and multi-stream transactions.
 
-use crate::catalog::{clock_arg, hlc_arg, own_table, while_locked};
+use crate::catalog::{Feature, clock_arg, hlc_arg, own_table, while_locked};
 use crate::error::{Result, internal};
 use crate::pg::datum::{stored_hlc, to_stored};
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
@@ -33,7 +33,7 @@ pub fn last_run() -> Result<Option<(SiteId, Run)>> {
 pub fn record_run(running: &Running, clock: Option<&Clock>) -> Result<()> {
     as_owner(|| {
         let started = hlc_arg(running.started)?;
-        let signs = if super::keeps_signatures()? { ", true" } else { "" };
+        let signs = if Feature::Signatures.is_installed() { ", true" } else { "" };
         spi::connect(|spi| {
             spi.run(
                 &format!("INSERT INTO gundb.own_run VALUES ($1, $2, nullif($3, 0), $4{signs})"),

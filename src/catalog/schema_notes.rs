@@ -1,6 +1,6 @@
 //! The notes in `gundb.schema_note`: whom this site follows, and how far it has got.
 
-use crate::catalog::own_table;
+use crate::catalog::Feature;
 use crate::catalog::tracked_schemas::select;
 use crate::error::{Result, internal};
 use crate::pg::spi::{arg, as_owner};
@@ -9,17 +9,12 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-/// Returns false until the extension is updated to 0.5.0.
-pub fn has_schema_notes() -> Result<bool> {
-    Ok(own_table("schema_note")?.is_some())
-}
-
 /// A value of which a site has at most one. It is read and written as of now.
 pub trait SchemaNote: Serialize + DeserializeOwned {
     const NAME: &str;
 
     fn read() -> Result<Option<Self>> {
-        if !has_schema_notes()? {
+        if !Feature::SchemaNotes.is_installed() {
             return Ok(None);
         }
         let text = run("SELECT value::text FROM gundb.schema_note WHERE name = $1", &[Self::NAME])?;
@@ -28,7 +23,8 @@ pub trait SchemaNote: Serialize + DeserializeOwned {
     }
 
     fn exists() -> Result<bool> {
-        Ok(has_schema_notes()? && run("SELECT name FROM gundb.schema_note WHERE name = $1", &[Self::NAME])?.is_some())
+        Ok(Feature::SchemaNotes.is_installed()
+            && run("SELECT name FROM gundb.schema_note WHERE name = $1", &[Self::NAME])?.is_some())
     }
 
     fn write(&self) -> Result<()> {

@@ -1,6 +1,7 @@
 //! Scopes: their declarations, and the tables of their streams.
 
 use crate::catalog::scope_names::scoped;
+use crate::catalog::Feature;
 use crate::catalog::tracked_definitions::read;
 use crate::error::{Error, Result, state};
 use crate::pg::spi::{Arg, arg};
@@ -48,7 +49,7 @@ pub fn scoped_tables(peer: Option<&str>) -> Result<Vec<(String, String)>> {
     let statement = format!("SELECT DISTINCT key, data->>'group', site FROM ({}) s ORDER BY 1, 2", scoped());
     let mut all = read(&statement, &[], |row| Some((row.text(1)?, row.text(2)?, row.uuid(3)?)))?;
     if let Some(peer) = peer.filter(|_| !all.is_empty())
-        && super::keeps_contacts()?
+        && Feature::Contacts.is_installed()
     {
         let statement = "SELECT site FROM gundb.contact WHERE name = $1 AND role = ''";
         let sites = read(statement, &[arg::text(peer)], |row| row.uuid(1))?;

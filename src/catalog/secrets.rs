@@ -10,6 +10,7 @@
 //!
 //! Unsafe: those functions, and the text of the running statement.
 
+use crate::catalog::Feature;
 use crate::error::{Result, internal};
 use crate::pg::boundary::try_pg;
 use crate::pg::random;
@@ -112,7 +113,7 @@ pub fn encrypt_secrets() -> Result<()> {
 /// Stores a secret under the name of an option, or removes it. It is in clear until ALTER EXTENSION has made the table
 /// for the key.
 fn store(server: Oid, name: &str, secret: Option<&str>) -> Result<()> {
-    if super::own_table("storage_key")?.is_none() {
+    if !Feature::StorageKey.is_installed() {
         return set_option(server, name, secret);
     }
     set_option(server, &format!("{ENCRYPTED}{name}"), secret.map(encrypt).transpose()?.as_deref())?;

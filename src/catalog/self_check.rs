@@ -4,7 +4,7 @@ use crate::catalog::argument::texts;
 use crate::catalog::tables::quote_identifier;
 use crate::catalog::view_keys::{has_new_key, key_as_text, unnested};
 use crate::catalog::view_rows::sql_type;
-use crate::catalog::{own_table, read_rows, table_label, text_array_arg};
+use crate::catalog::{Feature, read_rows, table_label, text_array_arg};
 use crate::error::Result;
 use crate::pg::datum;
 use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner, as_table_owner};
@@ -14,11 +14,6 @@ use gundb_core::view::View;
 use pgrx::pg_sys::{self, Oid};
 use std::collections::{BTreeSet, HashMap};
 use std::ops::Range;
-
-/// Returns false for an extension before 0.4.0, which has no self-check.
-pub fn checks_itself() -> Result<bool> {
-    Ok(own_table("walk")?.is_some())
-}
 
 /// Returns the results of all walks, by relation and number of the view.
 pub fn walk_records() -> Result<HashMap<(Oid, i32), Record>> {
@@ -136,7 +131,7 @@ fn write(statement: &str, args: &[Arg]) -> Result<()> {
 }
 
 fn run<T>(mode: Mode, statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
-    if !checks_itself()? {
+    if !Feature::SelfCheck.is_installed() {
         return Ok(Vec::new());
     }
     as_owner(|| spi::connect(|spi| Ok(spi.run(statement, args, mode, 0)?.iter().filter_map(&of_row).collect())))

@@ -1,7 +1,7 @@
 //! Shared views: their definitions, and what this site has done about each.
 
+use crate::catalog::Feature;
 use crate::catalog::definitions::define;
-use crate::catalog::own_table;
 use crate::error::Result;
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
 use gundb_core::view::shared::{SharedView, SharedViews, VIEW_DEFINED};
@@ -21,7 +21,7 @@ pub struct Share {
 /// Returns the views that this site and trusted sites have shared, as of now. There are none before the update of the
 /// extension to a version that has `gundb.view_share`.
 pub fn shared_views() -> Result<SharedViews> {
-    if own_table("view_share")?.is_none() {
+    if !Feature::SharedViews.is_installed() {
         return Ok(SharedViews::default());
     }
     let events = super::trusted_definitions(None, &[VIEW_DEFINED])?;
@@ -70,7 +70,7 @@ pub fn put_share(name: &str, share: &Share) -> Result<()> {
 
 /// Records that a view's table is no longer that of a shared view.
 pub(super) fn unshare(relation: Oid) -> Result<()> {
-    if own_table("view_share")?.is_none() {
+    if !Feature::SharedViews.is_installed() {
         return Ok(());
     }
     let statement = "UPDATE gundb.view_share SET relation = NULL WHERE relation = $1";

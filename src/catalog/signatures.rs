@@ -4,7 +4,7 @@
 
 use super::argument::{chains, dots};
 use super::private::{ask, change};
-use crate::catalog::{keeps_signatures, lookup};
+use crate::catalog::{Feature, lookup};
 use crate::error::Result;
 use crate::pg::datum;
 use crate::pg::spi::{self, Mode, arg};
@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 /// Returns whether this database has had a run under a release without signatures.
 pub fn has_unsigned_runs() -> Result<bool> {
     let statement = "SELECT FROM gundb.own_run WHERE signs IS NULL LIMIT 1";
-    Ok(!keeps_signatures()? || ask(|spi| Ok(!spi.run(statement, &[], Mode::Read, 1)?.is_empty()))?)
+    Ok(!Feature::Signatures.is_installed() || ask(|spi| Ok(!spi.run(statement, &[], Mode::Read, 1)?.is_empty()))?)
 }
 
 /// Returns the proofs of a block of a lane, in the active snapshot.

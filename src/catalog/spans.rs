@@ -3,7 +3,7 @@
 //! Unsafe: lookups without a statement.
 
 use super::argument::{hlcs, int8s, uuids};
-use crate::catalog::{hlc_arg, lookup, own_table};
+use crate::catalog::{Feature, hlc_arg, lookup};
 use crate::error::Result;
 use crate::pg::datum::{self, stored_hlc, to_stored, uuid_bytes};
 use crate::pg::spi::{self, Arg, Mode, arg, as_owner};
@@ -32,27 +32,22 @@ impl Span {
     }
 }
 
-/// Returns false before the extension is updated.
-fn are_packed() -> Result<bool> {
-    Ok(own_table("packed_span")?.is_some())
-}
-
 /// Returns the tables with spans.
 pub(super) fn span_tables() -> Result<&'static [&'static str]> {
-    Ok(if are_packed()? { &["gundb.span", "gundb.packed_span"] } else { &["gundb.span"] })
+    Ok(if Feature::PackedSpans.is_installed() { &["gundb.span", "gundb.packed_span"] } else { &["gundb.span"] })
 }
 
 /// Returns SQL for the columns site, xact and hlc of all spans. Everybody may read it.
 pub fn all_spans() -> Result<&'static str> {
     const BOTH: &str =
         "(SELECT site, xact, hlc FROM gundb.span UNION ALL SELECT site, xact, hlc FROM gundb.packed_span)";
-    Ok(if are_packed()? { BOTH } else { "gundb.span" })
+    Ok(if Feature::PackedSpans.is_installed() { BOTH } else { "gundb.span" })
 }
 
 pub fn record_spans(spans: &[Span]) -> Result<()> {
     match spans {
         [] => Ok(()),
-        _ if !are_packed()? => spans.iter().try_for_each(record_unpacked),
+        _ if !Feature::PackedSpans.is_installed() => spans.iter().try_for_each(record_unpacked),
         // Each commit at this site comes here, and arrays would double its statement's time.
         [one] => {
             let streams = arg::of(pg_sys::BYTEAOID, one.packed_streams());
@@ -81,7 +76,7 @@ fn record_unpacked(Span { site, xact, greatest, streams }: &Span) -> Result<()> 
 pub(super) fn delete_spans_of(site: &SiteId, stream: StreamId, xacts: Vec<Option<Hlc>>) -> Result<()> {
     let args = [arg::uuid(site.0.as_bytes()), arg::uuid(stream.0.as_bytes()), hlcs(xacts.into_iter())?];
     write("DELETE FROM gundb.span WHERE site = $1 AND stream = $2 AND xact = ANY ($3)", &args)?;
-    if !are_packed()? {
+    if !Feature::PackedSpans.is_installed() {
         return Ok(());
     }
     let which = "site = $1 AND xact = ANY ($3) AND position(uuid_send($2) IN streams) % 20 = 1";
@@ -92,7 +87,7 @@ pub(super) fn delete_spans_of(site: &SiteId, stream: StreamId, xacts: Vec<Option
 
 /// Deletes the spans none of whose streams exists here.
 pub fn delete_orphaned_spans() -> Result<()> {
-    let all = if are_packed()? { "gundb.transaction_span" } else { "gundb.span" };
+    let all = if Feature::PackedSpans.is_installed() { "gundb.transaction_span" } else { "gundb.span" };
     span_tables()?.iter().try_for_each(|table| {
         let statement = format!(
             "DELETE FROM {table} WHERE (site, xact) IN (
@@ -123,7 +118,7 @@ pub fn spans(site: &SiteId, xacts: &BTreeSet<Hlc>) -> Result<Vec<(Hlc, Hlc)>> {
         }
         Ok(())
     };
-    let are_packed = are_packed()?;
+    let are_packed = Feature::PackedSpans.is_installed();
     for near in Vec::from_iter(xacts).chunk_by(|a, b| a.millis() / RANGE_MS == b.millis() / RANGE_MS) {
         let (Some(first), Some(last)) = (near.first(), near.last()) else { continue };
         let range = lookup::is_between(1, to_stored(first.to_bits()), to_stored(last.to_bits()));

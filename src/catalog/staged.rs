@@ -1,7 +1,7 @@
 //! Waiting and refused transactions of other sites. Each statement processes a whole delivery.
 
+use crate::catalog::Feature;
 use crate::catalog::argument::{chains, dots, hlcs, int8s, texts, uuids};
-use crate::catalog::own_table;
 use crate::error::{Result, internal};
 use crate::pg::datum;
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
@@ -75,18 +75,10 @@ pub fn stage(all: &[StagedRow]) -> Result<()> {
     note_sqlstates(all)
 }
 
-/// Returns whether `gundb.staged` has the column for SQLSTATEs. Versions before 0.3.1 lack it until ALTER EXTENSION
-/// UPDATE.
-pub fn keeps_sqlstates() -> Result<bool> {
-    let Some(table) = own_table("staged")? else { return Ok(false) };
-    // SAFETY: a catalog cache lookup.
-    Ok(unsafe { pg_sys::get_attnum(table, c"sqlstate".as_ptr()) } > 0)
-}
-
 /// Records the SQLSTATEs with which tables have refused transactions.
 fn note_sqlstates(all: &[StagedRow]) -> Result<()> {
     let refused = all.iter().filter(|one| one.sqlstate.is_some()).collect::<Vec<_>>();
-    if refused.is_empty() || !keeps_sqlstates()? {
+    if refused.is_empty() || !Feature::StagedSqlstates.is_installed() {
         return Ok(());
     }
     let args = [
@@ -321,7 +313,7 @@ pub fn staged_count() -> Result<i64> {
 /// Locks the tables of waiting and refused transactions exclusively. Must precede locks on streams, the order in which
 /// waiting transactions are applied.
 pub fn lock_applied() -> Result<()> {
-    if !super::has_applied()? {
+    if !Feature::Deliveries.is_installed() {
         return Ok(());
     }
     let statement = "LOCK TABLE gundb.staged, gundb.refused IN ACCESS EXCLUSIVE MODE";
@@ -330,7 +322,7 @@ pub fn lock_applied() -> Result<()> {
 
 /// Deletes all waiting and all refused transactions.
 pub fn delete_waiting_and_refused() -> Result<()> {
-    if !super::has_applied()? {
+    if !Feature::Deliveries.is_installed() {
         return Ok(());
     }
     super::delete_staged_parts()?;

@@ -1,6 +1,6 @@
 //! The tables of streams: creating, truncating, dropping and detaching them.
 
-use crate::catalog::own_table;
+use crate::catalog::Feature;
 use crate::error::{Error, Result, internal, state};
 use crate::pg::spi::{self, Mode, Spi, arg, as_owner};
 use gundb_core::sync::filter::SYSTEM_STREAM;
@@ -264,14 +264,14 @@ pub fn truncate(table: Oid) -> Result<()> {
 pub fn reset_positions() -> Result<()> {
     spi::connect(|spi| {
         spi.run_once("UPDATE gundb.consumer_state SET position = '{}'", Mode::Write)?;
-        if own_table("consumer_skipped")?.is_some() {
+        if Feature::SkippedEvents.is_installed() {
             spi.run_once("TRUNCATE gundb.consumer_skipped", Mode::Write)?;
         }
-        if super::parks()? {
+        if Feature::Parking.is_installed() {
             spi.run_once("TRUNCATE gundb.consumer_parked", Mode::Write)?;
             spi.run_once("UPDATE gundb.consumer_watch SET examined = NULL", Mode::Write)?;
         }
-        if super::keeps_signatures()? {
+        if Feature::Signatures.is_installed() {
             spi.run_once("TRUNCATE gundb.signature", Mode::Write)?;
         }
         spi.run_once(&format!("TRUNCATE {}", super::span_tables()?.join(", ")), Mode::Write).map(drop)

@@ -1,7 +1,7 @@
 //! Tracked tables: their triggers and streams, and the statements that append their events.
 
 use crate::catalog::argument::{oids, texts};
-use crate::catalog::{extension, own_table, quote_literal, table_label};
+use crate::catalog::{extension, quote_literal, table_label};
 use crate::error::{Error, Result, internal, state};
 use crate::pg::spi::{self, Mode, arg};
 use crate::pg::{datum, partition};
@@ -293,11 +293,6 @@ pub fn shortened(mut name: String) -> String {
         name += &hash;
     }
     name
-}
-
-/// Returns false for an extension before 0.4.0, which writes all events in the callback before commit.
-pub fn has_commit_trigger() -> Result<bool> {
-    Ok(own_table("commit_request")?.is_some())
 }
 
 /// Makes `gundb.write_events` fire before commit, whatever SET CONSTRAINTS has said so far.

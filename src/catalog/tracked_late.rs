@@ -1,8 +1,7 @@
 //! Late rows: rows of tracked tables that do not show all of their events yet (`gundb.table_late`).
 
-use crate::catalog::PartId;
 use crate::catalog::argument::{dots, hlcs, int8s, texts};
-use crate::catalog::own_table;
+use crate::catalog::{Feature, PartId};
 use crate::error::Result;
 use crate::pg::attempt::AttemptError;
 use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner};
@@ -31,15 +30,6 @@ impl Lateness {
     }
 }
 
-fn keeps_lacks() -> Result<bool> {
-    super::has_own_column("table_late", c"lacks")
-}
-
-/// Returns false for an extension before 0.3.2, whose tracked tables take no rows from other sites.
-pub fn shares_tables() -> Result<bool> {
-    Ok(own_table("table_late")?.is_some())
-}
-
 /// Records late rows. A key may have several entries, so that nobody waits for another's.
 pub fn insert_late_rows(table: Oid, rows: &[(String, Lateness, AttemptError)]) -> Result<()> {
     let lacks = Vec::from_iter(rows.iter().map(|(_, late, _)| late.lacks.as_ref().map(Clock::to_string)));
@@ -54,7 +44,8 @@ pub fn insert_late_rows(table: Oid, rows: &[(String, Lateness, AttemptError)]) -
         texts(rows.iter().map(|(.., why)| Some(why.sqlstate.as_str()))),
         texts(lacks.iter().map(Option::as_deref)),
     ];
-    let (column, value) = if keeps_lacks()? { (", lacks", ", l.lacks::gundb.clock") } else { ("", "") };
+    let (column, value) =
+        if Feature::LateRowLacks.is_installed() { (", lacks", ", l.lacks::gundb.clock") } else { ("", "") };
     let statement = format!(
         "INSERT INTO gundb.table_late (relation, key, hlc, dot, since, tries, reason, sqlstate{column})
          SELECT $1, l.key, l.hlc, l.dot, coalesce(l.since, now()), l.tries, l.reason, l.sqlstate{value}
@@ -65,7 +56,11 @@ pub fn insert_late_rows(table: Oid, rows: &[(String, Lateness, AttemptError)]) -
 
 /// Removes the entries of these keys, and returns the earliest of each. A row with several may lack any event.
 pub fn take_late_rows<'a>(part: PartId, keys: impl Iterator<Item = &'a str>) -> Result<BTreeMap<String, Lateness>> {
-    let lacks = if keeps_lacks()? { "CASE count(*) OVER (PARTITION BY key) WHEN 1 THEN lacks END" } else { "NULL" };
+    let lacks = if Feature::LateRowLacks.is_installed() {
+        "CASE count(*) OVER (PARTITION BY key) WHEN 1 THEN lacks END"
+    } else {
+        "NULL"
+    };
     let statement = &format!(
         "WITH l AS (DELETE FROM gundb.table_late WHERE relation = $1 AND key = ANY ($2) AND coalesce(gundb.stream_of(dot) = $3, true) RETURNING *)
          SELECT DISTINCT ON (key) key, hlc, dot, since, tries, {lacks} FROM l ORDER BY key, hlc"
@@ -162,7 +157,7 @@ fn run<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> R
 }
 
 fn run_in<T>(mode: Mode, statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
-    if !shares_tables()? {
+    if !Feature::SharedTables.is_installed() {
         return Ok(Vec::new());
     }
     as_owner(|| spi::connect(|spi| Ok(spi.run(statement, args, mode, 0)?.iter().filter_map(of_row).collect())))

@@ -1,15 +1,10 @@
 //! The parts of PostgreSQL's catalog that the options of tracked tables read and change.
 
 use crate::catalog::tracked_schemas::select;
-use crate::catalog::{own_table, quote_identifier, table_label};
+use crate::catalog::{quote_identifier, table_label};
 use crate::error::Result;
 use crate::pg::spi::{self, Mode, arg};
 use pgrx::pg_sys::Oid;
-
-/// Returns false for an extension before 0.5.0, which keeps no rules and counts no overlaps.
-pub fn takes_options() -> Result<bool> {
-    Ok(own_table("table_rule")?.is_some())
-}
 
 pub fn has_series_trigger(table: Oid) -> Result<bool> {
     let statement = "SELECT FROM pg_trigger t WHERE t.tgrelid = $1 AND t.tgname = 'gundb_series'";

@@ -2,7 +2,7 @@
 //! detached (`gundb.table_detached`).
 
 use crate::catalog::argument::{oids, text_array_arg, texts};
-use crate::catalog::{extension, own_table, quote_identifier, table_label};
+use crate::catalog::{Feature, extension, quote_identifier, table_label};
 use crate::error::{Result, internal};
 use crate::pg::partition;
 use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner};
@@ -27,11 +27,6 @@ pub struct Detached {
     pub table: Oid,
     /// Names of the key's columns.
     pub key: Vec<String>,
-}
-
-/// Returns false for an extension before 0.5.0.
-pub fn tracks_partitions() -> Result<bool> {
-    Ok(own_table("table_hidden")?.is_some())
 }
 
 /// Returns a table as FROM takes it: with its partitions, but without tables that inherit from it.
@@ -204,7 +199,7 @@ impl Detached {
 }
 
 fn run<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
-    if tracks_partitions()? { as_owner(|| select(statement, args, of_row)) } else { Ok(Vec::new()) }
+    if Feature::Partitions.is_installed() { as_owner(|| select(statement, args, of_row)) } else { Ok(Vec::new()) }
 }
 
 fn select<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {

@@ -3,9 +3,8 @@
 //! Unsafe: the state of the transaction.
 
 use crate::catalog::argument::{clock_arg, texts};
-use crate::catalog::contested::keeps_losses;
 use crate::catalog::tracked_schemas::select;
-use crate::catalog::{key_index_of, qualified_name, quote_identifier, quote_literal, takes_options};
+use crate::catalog::{Feature, key_index_of, qualified_name, quote_identifier, quote_literal};
 use crate::error::Result;
 use crate::pg::guc::GucGuard;
 use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner};
@@ -97,7 +96,7 @@ pub fn record_rule(rule: &Rule, outcome: core::result::Result<&Breaches, &str>) 
             return run(&statement, &with(vec![arg::text(&rule.query), arg::text(why)]), |_| Some(())).map(drop);
         }
     };
-    let keeps_digests = keeps_losses()?;
+    let keeps_digests = Feature::Losses.is_installed();
     let digests = if keeps_digests {
         format!("(SELECT digests::text[] FROM gundb.accepted_breach WHERE {THIS})")
     } else {
@@ -131,7 +130,7 @@ pub fn record_rule(rule: &Rule, outcome: core::result::Result<&Breaches, &str>) 
 pub fn rule_position(rule: &Rule) -> Result<Option<Clock>> {
     let statement = "SELECT checked FROM gundb.rule_position WHERE relation = $1 AND name = $2";
     let args = [arg::oid(rule.table), arg::text(&rule.name)];
-    if keeps_losses()? { Ok(run(statement, &args, |row| row.clock(1).ok()?)?.pop()) } else { Ok(None) }
+    if Feature::Losses.is_installed() { Ok(run(statement, &args, |row| row.clock(1).ok()?)?.pop()) } else { Ok(None) }
 }
 
 /// Records that, and deletes the positions of rules that are gone.
@@ -196,5 +195,5 @@ pub fn find_breaches(table: Oid, query: &str, runs: bool) -> Result<Breaches> {
 }
 
 fn run<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
-    if takes_options()? { as_owner(|| select(statement, args, of_row)) } else { Ok(Vec::new()) }
+    if Feature::TableOptions.is_installed() { as_owner(|| select(statement, args, of_row)) } else { Ok(Vec::new()) }
 }

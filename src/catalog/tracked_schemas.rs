@@ -1,7 +1,7 @@
 //! The tables of a schema as `track_schema` sees them, and those that wait to be tracked.
 
 use crate::catalog::argument::texts;
-use crate::catalog::{extension, own_table, quote_identifier, table_label};
+use crate::catalog::{Feature, extension, quote_identifier, table_label};
 use crate::error::Result;
 use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner};
 use pgrx::pg_sys::{self, Oid};
@@ -174,7 +174,7 @@ pub struct WaitingTable {
 
 /// Returns the tables that wait to be tracked, including dropped ones.
 pub fn waiting_tables() -> Result<Vec<WaitingTable>> {
-    if extension()?.track_function == Oid::INVALID || own_table("table_waiting")?.is_none() {
+    if extension()?.track_function == Oid::INVALID || !Feature::WaitingTables.is_installed() {
         return Ok(Vec::new());
     }
     let statement = "SELECT relation::oid, request::text, is_refused FROM gundb.table_waiting ORDER BY 1";

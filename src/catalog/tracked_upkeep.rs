@@ -1,8 +1,8 @@
 //! This site's own notes on tracked tables: the definitions that their columns follow (`gundb.table_column`), and
 //! errors of the worker (`gundb.table_failure`).
 
+use crate::catalog::Feature;
 use crate::catalog::argument::{int8s, texts};
-use crate::catalog::own_table;
 use crate::error::Result;
 use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner};
 use pgrx::pg_sys::Oid;
@@ -14,11 +14,6 @@ pub struct Basis {
     pub first: Option<String>,
     /// Number of the choices that have excluded the column.
     pub exclusions: usize,
-}
-
-/// Returns false for an extension before 0.4.0, which keeps no such notes.
-pub fn notes_columns() -> Result<bool> {
-    Ok(own_table("table_column")?.is_some())
 }
 
 /// Returns the properties of a stream's table, each with the basis on which its rows were written.
@@ -72,7 +67,7 @@ pub fn set_table_failure(table: Oid, message: Option<&str>) -> Result<()> {
 }
 
 fn run<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
-    if !notes_columns()? {
+    if !Feature::ColumnNotes.is_installed() {
         return Ok(Vec::new());
     }
     as_owner(|| spi::connect(|spi| Ok(spi.run(statement, args, Mode::Latest, 0)?.iter().filter_map(of_row).collect())))

@@ -3,16 +3,11 @@
 //! Must hold: whoever changes the parts that a peer's session has sent holds the lock of the peer's row.
 
 use super::private::{ask, change};
-use crate::catalog::{BufferKey, count_buffered_parts, delete_buffered, delete_buffered_of, own_table};
+use crate::catalog::{BufferKey, Feature, count_buffered_parts, delete_buffered, delete_buffered_of};
 use crate::error::{Error, Result, state};
 use crate::pg::spi::{Mode, Row, arg};
 use gundb_core::sync::transfer::{Change, Transfers};
 use std::collections::BTreeMap;
-
-/// Returns false before the extension is updated.
-pub fn keeps_transfers() -> Result<bool> {
-    Ok(own_table("transfer")?.is_some())
-}
 
 fn decoded(row: Row) -> Option<Transfers> {
     Transfers::decode(row.text(1)?.as_bytes())
@@ -58,7 +53,11 @@ pub fn change_transfers(peer: &str, what: Change, now_ms: u64) -> Result<()> {
 pub fn delete_unlisted_parts(peer: &str) -> Result<()> {
     const UNLISTED: &str =
         "DELETE FROM gundb.inbox WHERE peer = $1 AND NOT EXISTS (SELECT FROM gundb.transfer t WHERE t.peer = $1)";
-    if keeps_transfers()? { change(UNLISTED, &[arg::text(peer)]).map(drop) } else { delete_buffered_of(peer) }
+    if Feature::Transfers.is_installed() {
+        change(UNLISTED, &[arg::text(peer)]).map(drop)
+    } else {
+        delete_buffered_of(peer)
+    }
 }
 
 /// Like [`delete_unlisted_parts`], for all peers. Imported bundles and waiting transactions have no peer's name.

@@ -3,7 +3,7 @@
 //! Unsafe: a lookup without a statement, since each delivery reads a note.
 
 use super::private::{ask, change};
-use crate::catalog::{has_peered, keeps_keys, lookup, quote_identifier, quote_literal, site_if_any, text_array_arg};
+use crate::catalog::{Feature, has_peered, lookup, quote_identifier, quote_literal, site_if_any, text_array_arg};
 use crate::error::{Result, internal};
 use crate::pg::spi::{self, Mode, Row, arg};
 use crate::pg::{datum, jsonb, scan};
@@ -49,7 +49,7 @@ pub fn set_trust_note(name: &str, note: Option<&str>) -> Result<()> {
 
 /// Notes that this site removes these events on purpose, so that its own among them never count as lost.
 pub fn note_removal(events: &Clock) -> Result<()> {
-    if !keeps_keys()? || !has_peered()? {
+    if !Feature::Keys.is_installed() || !has_peered()? {
         return Ok(());
     }
     let note = site_if_any()?.and_then(|own| lost::given_up_note(own, events));
@@ -111,7 +111,7 @@ pub fn put_invitation(Invitation { key, terms, expires_ms, role }: &Invitation) 
 pub fn has_invited() -> Result<bool> {
     let statement = "SELECT FROM gundb.invitation
                       UNION ALL SELECT FROM gundb.trust_note WHERE note->'terms' <> 'null' LIMIT 1";
-    Ok(keeps_keys()? && ask(|spi| Ok(!spi.run(statement, &[], Mode::Read, 1)?.is_empty()))?)
+    Ok(Feature::Keys.is_installed() && ask(|spi| Ok(!spi.run(statement, &[], Mode::Read, 1)?.is_empty()))?)
 }
 
 /// Creates the role for an invitation, as the caller, or renews the one that an earlier invitation has made. Returns

@@ -1,6 +1,6 @@
 //! The [entries](gundb_site::kept) of kept state.
 
-use crate::catalog::own_table;
+use crate::catalog::Feature;
 use crate::error::Result;
 use crate::pg::datum::varlena;
 use crate::pg::spi::{self, Mode, arg, as_owner};
@@ -8,7 +8,7 @@ use pgrx::pg_sys;
 
 /// Returns the values of the entries whose names begin with a text, as the active snapshot shows them.
 pub fn kept_in_snapshot(prefix: &str) -> Result<Vec<Vec<u8>>> {
-    if own_table("view_kept")?.is_none() {
+    if !Feature::KeptState.is_installed() {
         return Ok(Vec::new());
     }
     let statement = "SELECT value FROM gundb.view_kept WHERE name >= $1 AND name < $1 || '~' ORDER BY name";

@@ -4,18 +4,12 @@
 //! Must hold: both are read and written under the lock of the key's state, and as of now.
 
 use crate::catalog::argument::uuids;
-use crate::catalog::own_table;
 use crate::error::Result;
 use crate::pg::datum::varlena;
 use crate::pg::spi::{self, Arg, Mode, arg, as_owner};
 use pgrx::pg_sys;
 use std::collections::BTreeSet;
 use uuid::Uuid;
-
-/// Returns false for an extension before 0.5.0.
-pub fn has_view_notes() -> Result<bool> {
-    Ok(own_table("view_failure")?.is_some())
-}
 
 /// An encoded key of the view with a number.
 #[derive(Clone, Copy)]

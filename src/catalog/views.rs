@@ -1,7 +1,7 @@
 //! Definitions of views, and the objects that depend on them.
 
-use crate::catalog::table_label;
 use crate::catalog::upcasts::{has_view_upcasts, set_view_upcasts};
+use crate::catalog::{Feature, table_label};
 use crate::error::{Error, Result, internal, state};
 use crate::pg::datum;
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
@@ -82,14 +82,13 @@ pub struct ReducerRecord {
 const VIEW_COLUMNS: &str = "relation::oid, number, stream, columns::text, key, types, filter, deletes, strict,
                             CASE WHEN initial IS NOT NULL THEN gundb.view_reducer(relation)::oid END, initial::text";
 
-/// Returns whether the installed version of the extension has `gundb.view_begin`.
-fn has_begins() -> Result<bool> {
-    has_table("gundb.view_begin")
-}
-
 /// Returns an expression for the types that begin the rows of view `d`, which is NULL if there are none.
 pub(super) fn begins_expression() -> Result<&'static str> {
-    Ok(if has_begins()? { "(SELECT b.types FROM gundb.view_begin b WHERE b.view = d.number)" } else { "NULL::text[]" })
+    Ok(if Feature::ViewBegins.is_installed() {
+        "(SELECT b.types FROM gundb.view_begin b WHERE b.view = d.number)"
+    } else {
+        "NULL::text[]"
+    })
 }
 
 /// Returns a query for the records of views, which ends with `clauses`.
@@ -158,7 +157,7 @@ pub fn view_in_snapshot(relation: Oid) -> Result<Option<ViewRecord>> {
 
 /// Returns the stream of the view whose table has this name, with or without a schema.
 pub fn stream_of_view(name: &str) -> Result<Option<String>> {
-    if !has_views()? {
+    if !Feature::Views.is_installed() {
         return Ok(None);
     }
     as_owner(|| {
@@ -179,7 +178,7 @@ pub fn stream_of_view(name: &str) -> Result<Option<String>> {
 
 /// Returns all views, ordered by number.
 pub fn views() -> Result<Vec<ViewRecord>> {
-    if !has_views()? {
+    if !Feature::Views.is_installed() {
         return Ok(Vec::new());
     }
     as_owner(|| {
@@ -291,12 +290,12 @@ pub fn delete_view(record: &ViewRecord) -> Result<()> {
 /// Deletes everything that is stored under a view's number.
 pub fn clear_view(number: i32) -> Result<()> {
     clear_view_states(number)?;
-    if has_begins()? { delete_rows_of_view(number, &["view_begin"]) } else { Ok(()) }
+    if Feature::ViewBegins.is_installed() { delete_rows_of_view(number, &["view_begin"]) } else { Ok(()) }
 }
 
 /// Deletes what a view has made of events.
 pub fn clear_view_states(number: i32) -> Result<()> {
-    if super::has_view_notes()? {
+    if Feature::ViewNotes.is_installed() {
         delete_rows_of_view(number, &["view_member", "view_failure"])?;
     }
     delete_rows_of_view(number, &["view_state", "view_pending", "view_late", "view_skipped"])
@@ -314,26 +313,9 @@ fn delete_rows_of_view(number: i32, tables: &[&str]) -> Result<()> {
     })
 }
 
-/// Returns whether the installed version of the extension has views.
-pub fn has_views() -> Result<bool> {
-    has_table("gundb.view_definition")
-}
-
-fn has_table(name: &str) -> Result<bool> {
-    spi::connect(|spi| {
-        let rows = spi.run("SELECT pg_catalog.to_regclass($1) IS NOT NULL", &[arg::text(name)], Mode::Read, 1)?;
-        Ok(rows.first().and_then(|row| row.bool(1)) == Some(true))
-    })
-}
-
-/// Returns whether the installed version of the extension can apply events of other sites.
-pub fn has_applied() -> Result<bool> {
-    Ok(super::extension()?.view_late != Oid::INVALID)
-}
-
 /// Refuses to drop or detach a stream that has views.
 pub fn refuse_if_viewed(stream: &str) -> Result<()> {
-    if !has_views()? {
+    if !Feature::Views.is_installed() {
         return Ok(());
     }
     let views = views_of(stream)?;
@@ -357,7 +339,7 @@ pub fn is_guarded(relation: Oid) -> Result<bool> {
 
 /// Returns the table of the view that this trigger protects.
 pub fn view_of_trigger(trigger: Oid) -> Result<Option<String>> {
-    if !has_views()? {
+    if !Feature::Views.is_installed() {
         return Ok(None);
     }
     as_owner(|| {

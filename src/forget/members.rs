@@ -46,7 +46,8 @@ pub fn read(log: &DatabaseLog) -> Result<Members> {
         "view_kept",
     ])?;
     let retired = members::retired(log, catalog::is_definer)?;
-    let roll = if catalog::keeps_keys()? { keyring::read(gundb_trust::roll)? } else { KnownSites::default() };
+    let roll =
+        if catalog::Feature::Keys.is_installed() { keyring::read(gundb_trust::roll)? } else { KnownSites::default() };
     Members::read(log, KnownSites { retired, peers: catalog::peer_software()?, ..roll })
 }
 
@@ -60,8 +61,11 @@ pub fn requests(log: &DatabaseLog, members: &Members) -> Result<Vec<Request>> {
     ensure_readable(&["consumer_state", "peer", "transfer", "inbox", "staged"])?;
     // Monitoring must not wait for a tracked table that is locked.
     let _limited = short_lock_timeout();
-    let transfers =
-        if catalog::keeps_transfers()? { catalog::all_transfers()?.into_values().collect() } else { Vec::new() };
+    let transfers = if catalog::Feature::Transfers.is_installed() {
+        catalog::all_transfers()?.into_values().collect()
+    } else {
+        Vec::new()
+    };
     let (consumers, unanswered_peers) = (catalog::consumer_positions()?, unanswered_peers()?);
     let mut readers = Readers { consumers, unanswered_peers, transfers, ..Readers::default() };
     if log.records()?.iter().any(Record::may_be_done) {
@@ -80,7 +84,7 @@ pub fn requests(log: &DatabaseLog, members: &Members) -> Result<Vec<Request>> {
 /// device can join and write long before its first parcel arrives.
 fn unanswered_peers() -> Result<Vec<(String, Vec<gundb_core::StreamId>)>> {
     let mut found = Vec::new();
-    for peer in if catalog::keeps_keys()? { catalog::peers()? } else { Vec::new() } {
+    for peer in if catalog::Feature::Keys.is_installed() { catalog::peers()? } else { Vec::new() } {
         let has_answered =
             |keys: &Keys| gundb_trust::has_answered(keys, &peer.name, Options::parse(&peer.options)?.key);
         if PeerUrl::parse(&peer.url).is_ok_and(|url| !url.is_session()) && !keyring::read(has_answered)? {

@@ -16,7 +16,7 @@ pub fn is_open() -> bool {
 /// Returns whether the dump of a whole site is being loaded.
 pub fn is_loading_site() -> Result<bool> {
     // No dump has the place, so a site with one has only got further tables.
-    let is_new = catalog::has_place()? && catalog::recorded_place()?.is_none();
+    let is_new = catalog::Feature::Place.is_installed() && catalog::recorded_place()?.is_none();
     Ok(is_open() || is_new && (catalog::is_being_restored()? || catalog::is_beside_pg_restore()?))
 }
 

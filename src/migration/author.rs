@@ -115,7 +115,10 @@ pub fn before_rows() -> Result<()> {
     let tables = transaction::with(|t| t.step.as_deref().filter(|step| step.parts.is_empty()).map(unknown));
     let Some(tables) = tables.filter(|tables| !tables.is_empty()) else { return Ok(()) };
     spi::with_latest_snapshot(|| {
-        if catalog::find_extension()?.is_some() && catalog::has_schema_notes()? && has_written_list(&tables)? {
+        if catalog::find_extension()?.is_some()
+            && catalog::Feature::SchemaNotes.is_installed()
+            && has_written_list(&tables)?
+        {
             transaction::with(|t| t.step.get_or_insert_default().has_written_list = true);
             number_rows()?;
         }
@@ -130,7 +133,7 @@ pub fn before_commit() -> Result<()> {
         return Ok(());
     };
     spi::with_latest_snapshot(|| {
-        if catalog::find_extension()?.is_none() || !catalog::has_schema_notes()? {
+        if catalog::find_extension()?.is_none() || !catalog::Feature::SchemaNotes.is_installed() {
             return Ok(());
         }
         let mut objects = account::commit(&mut draft)?;

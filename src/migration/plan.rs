@@ -56,7 +56,7 @@ pub struct Plan {
 impl Plan {
     /// Returns false for a site that has nothing to do with steps.
     pub fn is_needed() -> Result<bool> {
-        Ok(catalog::has_schema_notes()?
+        Ok(catalog::Feature::SchemaNotes.is_installed()
             && (catalog::schema_stream()?.is_some() || Following::read()?.is_some() || catalog::has_schema_reports()?))
     }
 

@@ -258,7 +258,7 @@ fn is_watched() -> Result<bool> {
 fn is_possible() -> Result<bool> {
     Ok(!wal::is_in_recovery()
         && catalog::find_extension()?.is_some()
-        && catalog::has_schema_notes()?
+        && catalog::Feature::SchemaNotes.is_installed()
         && guc::get(c"application_name") != "pg_repack")
 }
 

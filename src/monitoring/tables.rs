@@ -181,7 +181,7 @@ sql_function! {
             match lock(with_states.tables)? {
                 Ok(_readable) => {
                     push(&rows, &with_states.with_contacts()?, &[])?;
-                    if catalog::keeps_keys()? {
+                    if catalog::Feature::Keys.is_installed() {
                         push(&rows, &catalog::INVITED_PEERS.with_contacts()?, &[])?;
                     }
                     return Ok(rows.done());
@@ -269,8 +269,8 @@ fn pending(call: Call, with_ids: bool) -> Result<Datum> {
             }
         }
     }
-    let is_readable =
-        catalog::retains()? && super::ensure_readable(&["hole", "stream_cut", "definition", "staged"]).is_ok();
+    let is_readable = catalog::Feature::Retention.is_installed()
+        && super::ensure_readable(&["hole", "stream_cut", "definition", "staged"]).is_ok();
     for (table, hole) in if is_readable { catalog::awaiting_cuts()? } else { Vec::new() } {
         let relation = catalog::table_tracked_by(&table.name)?.unwrap_or(table.table);
         if sees_all || catalog::may_own(relation)? {

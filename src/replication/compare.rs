@@ -52,7 +52,7 @@ pub fn inventory(configuration: &LinkConfiguration) -> Result<Inventory> {
         let streams =
             streams.map(|name| (name.clone(), is_exchanged(configuration, &name))).collect::<BTreeMap<_, _>>();
         let mut views = BTreeMap::new();
-        if catalog::has_views()? {
+        if catalog::Feature::Views.is_installed() {
             for view in catalog::view_words()? {
                 if streams.get(&view.stream) == Some(&true) {
                     let words = view.words.iter().map(Option::as_deref).collect::<Vec<_>>();

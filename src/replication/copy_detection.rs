@@ -24,7 +24,8 @@ use pgrx::pg_sys;
 
 /// Returns false if the database continued without any peer confirming that no other copy was running.
 fn is_verified() -> Result<bool> {
-    Ok(!catalog::has_place()? || catalog::recorded_place()?.is_none_or(|recorded| recorded.is_verified))
+    Ok(!catalog::Feature::Place.is_installed()
+        || catalog::recorded_place()?.is_none_or(|recorded| recorded.is_verified))
 }
 
 /// Records the current place as the site's own on an administrator's word, which permits the exchange of events.
@@ -46,7 +47,7 @@ pub fn try_settle(decision: PlaceDecision<'_>) -> Result<bool> {
 fn settle(decision: PlaceDecision<'_>, patience: LockTimeout) -> Result<bool> {
     advisory::lock_place()?;
     let has_fresh_keys = standing()? == Standing::Settled || skip_keys(patience)?;
-    if has_fresh_keys && catalog::has_place()? {
+    if has_fresh_keys && catalog::Feature::Place.is_installed() {
         record(decision)?;
         end_skipping()?;
     }
@@ -55,8 +56,9 @@ fn settle(decision: PlaceDecision<'_>, patience: LockTimeout) -> Result<bool> {
 
 /// Records the place of a new site, so that a restart does not make it look restored.
 pub fn settle_new() -> Result<()> {
-    let is_new =
-        shared::database()?.running().run != 0 && catalog::has_place()? && catalog::recorded_place()?.is_none();
+    let is_new = shared::database()?.running().run != 0
+        && catalog::Feature::Place.is_installed()
+        && catalog::recorded_place()?.is_none();
     if is_new && !has_past()? {
         record(PlaceDecision::Free { is_verified: true })?;
     }

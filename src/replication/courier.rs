@@ -97,7 +97,7 @@ pub fn import_by_hand(call: Call, bytes: &[u8], sender: Option<Expected>) -> Res
         let opened = open_imported(&DatabaseStore::default(), bytes, sender, &limits);
         import(&opened.map_err(|why| failure("bundle", why))?, &by_hand())?
     } else {
-        if catalog::keeps_keys()? {
+        if catalog::Feature::Keys.is_installed() {
             keyring::read(|keys| revocation::check_bundle(keys, bytes, &limits))?;
         }
         import(bytes, &by_hand())?

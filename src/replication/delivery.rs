@@ -20,7 +20,7 @@ use gundb_site::delivery::{self, Account, Peers, courier};
 pub fn peers() -> Result<Peers> {
     let own = catalog::own_sites()?;
     // A standby cannot read the state of peers.
-    if !catalog::keeps_contacts()? || wal::is_in_recovery() {
+    if !catalog::Feature::Contacts.is_installed() || wal::is_in_recovery() {
         return Ok(Peers { own, links: Vec::new(), is_database: true });
     }
     monitoring::ensure_readable(catalog::PEERS.tables)?;
@@ -34,7 +34,7 @@ pub fn peers() -> Result<Peers> {
 
 fn account() -> Result<Account> {
     let peers = peers()?;
-    if peers.links.is_empty() || !catalog::retains()? {
+    if peers.links.is_empty() || !catalog::Feature::Retention.is_installed() {
         return Ok(Account::default());
     }
     keyring::read(|keys| Account::read(keys.log()?, keys, peers))

@@ -107,7 +107,7 @@ fn wait_at_peer(name: &str, clock: &Clock, timeout_ms: i64) -> Result<bool> {
         let flushed = catalog::flushed_since(name, inquiry.since)?.map(|answer| answer.clock);
         let lacking = flushed.map(|flushed| clock.difference(&flushed)).unwrap_or_default();
         warn_of_unsent(name, &lacking)?;
-        if catalog::retains()? {
+        if catalog::Feature::Retention.is_installed() {
             warn_of_dropped(name, clock, &lacking)?;
         }
     }

@@ -60,7 +60,7 @@ thread_local! {
 /// that has a key.
 fn courier_peer(name: &str) -> Result<Peer> {
     let peer = peer(name)?;
-    if KNOWS_KEYS.get() || !catalog::keeps_keys()? {
+    if KNOWS_KEYS.get() || !catalog::Feature::Keys.is_installed() {
         return Ok(peer);
     }
     if DatabaseStore::default().recipient(name, peers::Options::parse(&peer.options)?.key)?? != Recipient::Unknown {

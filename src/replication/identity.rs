@@ -44,7 +44,7 @@ fn become_another(name: &str) -> Result<SiteId> {
     let (_, before) = run::open()?;
     let site = run::random_site()?;
     leave_identity(SiteId(Uuid::from_bytes(site)), name, before.run)?;
-    if catalog::keeps_keys()? {
+    if catalog::Feature::Keys.is_installed() {
         keyring::decide(|keys| gundb_trust::new_identity(keys, SiteId(Uuid::from_bytes(site))))?;
     }
     let mut record = Running::default();
@@ -65,7 +65,7 @@ fn become_another(name: &str) -> Result<SiteId> {
 /// Names the new site, and signs the events of the old one, whose key this database is about to forget.
 fn leave_identity(new: SiteId, name: &str, run: u64) -> Result<()> {
     // The name is an event of the old identity, since the new one does not append yet.
-    if !catalog::keeps_signatures()? {
+    if !catalog::Feature::Signatures.is_installed() {
         return catalog::name_site(&new, name);
     }
     let settings = keyring::read(|keys| Settings::read(keys.log()?))?;

@@ -83,7 +83,7 @@ pub fn apply_parts(origin: &Origin, id: TransactionId, parts: BufferKey, rest: D
 
 /// Locks the events of these sites, and begins to verify. Returns None before the extension is updated.
 fn verifier(origin: &Origin, authors: BTreeSet<SiteId>) -> Result<Option<Verifier>> {
-    if !catalog::keeps_signatures()? {
+    if !catalog::Feature::Signatures.is_installed() {
         return Ok(None);
     }
     spi::as_owner(run::open)?;
@@ -134,7 +134,7 @@ fn exclude_untrusted_streams<'a>(definitions: impl Iterator<Item = &'a Event>) -
 
 /// Buffers a part until the last one has arrived.
 pub fn stage(peer: &str, stage: Stage) -> Result<()> {
-    if catalog::keeps_transfers()? {
+    if catalog::Feature::Transfers.is_installed() {
         catalog::change_transfers(peer, stage.change(), run::now_ms())?;
     } else if stage.index == 0 {
         catalog::delete_buffered_of(peer)?;
@@ -147,7 +147,7 @@ pub fn stage(peer: &str, stage: Stage) -> Result<()> {
 /// Adds the delivery's part to the buffered ones, if it completes any. Returns the transaction and its parts.
 fn complete(peer: &str, delivery: &mut receiver::Delivery) -> Result<Option<(TransactionId, BufferKey)>> {
     let Some((whole, completion)) = delivery.completes.zip(delivery.change()) else { return Ok(None) };
-    if catalog::keeps_transfers()? {
+    if catalog::Feature::Transfers.is_installed() {
         catalog::change_transfers(peer, completion, run::now_ms())?;
     }
     let under = BufferKey::of(peer, whole);

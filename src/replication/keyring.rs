@@ -229,7 +229,7 @@ fn set_login(role: &str, is_allowed: bool) -> Result<()> {
 
 /// Returns the records of orders to forget, of which those that are late events are not trusted.
 pub fn distrust(mut records: Vec<Record>) -> Result<Vec<Record>> {
-    if records.iter().any(|record| record.progress != Progress::Destroyed) && catalog::keeps_keys()? {
+    if records.iter().any(|record| record.progress != Progress::Destroyed) && catalog::Feature::Keys.is_installed() {
         read(|keys| revocation::distrust(keys, &mut records))?;
     }
     Ok(records)
@@ -260,7 +260,7 @@ pub fn before_commit() -> Result<()> {
     }
     spi::with_latest_snapshot(|| {
         let is_due = catalog::find_extension()?.is_some()
-            && catalog::keeps_keys()?
+            && catalog::Feature::Keys.is_installed()
             && catalog::site_secrets()?.is_none()
             && catalog::system_table()?.is_some()
             && catalog::site_if_any()?.is_some();

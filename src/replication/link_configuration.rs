@@ -94,5 +94,5 @@ pub fn is_taken(name: &str) -> Result<bool> {
     let takes = |is_taken, patterns: Vec<String>| Result::Ok(is_taken || accepted(&patterns, &left)?.matches(name));
     let invited = || super::keyring::read(gundb_trust::pushed_by_invited);
     Ok(peers.chain(grants).try_fold(false, takes)?
-        || catalog::keeps_keys()? && invited()?.into_iter().try_fold(false, takes)?)
+        || catalog::Feature::Keys.is_installed() && invited()?.into_iter().try_fold(false, takes)?)
 }

@@ -299,7 +299,7 @@ sql_function! {
         }
         let peer = named(name)?;
         catalog::delete_peer(&peer.name)?;
-        if catalog::keeps_keys()? {
+        if catalog::Feature::Keys.is_installed() {
             keyring::apply(vec![gundb_trust::reset_peer(&peer.name)])?;
         }
         changed();
@@ -402,7 +402,8 @@ sql_function! {
 /// Returns the present terms of the site for which an invitation has made a role.
 fn invited_terms(role: &str) -> Result<Option<gundb_trust::Terms>> {
     let Some(name) = role.strip_prefix("gundb_") else { return Ok(None) };
-    if !catalog::keeps_keys()? || catalog::invitation_for(name)?.is_some_and(|code| code.role.is_none()) {
+    if !catalog::Feature::Keys.is_installed() || catalog::invitation_for(name)?.is_some_and(|code| code.role.is_none())
+    {
         return Ok(None);
     }
     terms_of(name)
@@ -410,7 +411,7 @@ fn invited_terms(role: &str) -> Result<Option<gundb_trust::Terms>> {
 
 /// Returns the present terms of an invited site.
 fn terms_of(name: &str) -> Result<Option<gundb_trust::Terms>> {
-    if !catalog::keeps_keys()? {
+    if !catalog::Feature::Keys.is_installed() {
         return Ok(None);
     }
     keyring::read(|keys| gundb_trust::rights::change_invited(keys, name, |_| ())).map(|(terms, _)| terms)

@@ -71,7 +71,7 @@ impl Reporter<Failure> for DatabaseStore {
 // benches/instructions.sh finds this function by its name.
 #[inline(never)]
 fn if_possible<T: Default>(f: impl FnOnce() -> Result<T>) -> Result<T> {
-    if !catalog::keeps_reports()? {
+    if !catalog::Feature::Reports.is_installed() {
         return Ok(T::default());
     }
     attempt::if_possible(f)
@@ -94,7 +94,7 @@ fn own((site, name): (SiteId, String)) -> Result<Report> {
         link.needs_operator = shared::database()?.was_refused_after(&link.name, lost.unwrap_or(i64::MAX));
     }
     // A lock that hides the site's clock has given the links a problem already.
-    if catalog::keeps_keys()? && peers.iter().all(|link| link.problem.is_none()) {
+    if catalog::Feature::Keys.is_installed() && peers.iter().all(|link| link.problem.is_none()) {
         let with_arrears = || keyring::read(|keys| gundb_trust::complete_links(keys, &mut peers));
         if attempt(LockTimeout::Short, with_arrears)?.is_err() {
             peers

@@ -65,7 +65,7 @@ fn restamp_all() -> Result<(usize, usize)> {
 
     let held = heads::clock(None, Visibility::Latest)?;
     let ends = catalog::spans_ahead(bound)?;
-    if catalog::keeps_signatures()? {
+    if catalog::Feature::Signatures.is_installed() {
         let first = |&Ahead { lane, first, .. }: &Ahead| Dot {
             site: lane.site,
             stream: lane.stream,

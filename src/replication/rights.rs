@@ -8,7 +8,7 @@ use gundb_core::sync::filter::Filter;
 use gundb_trust::rights::{Holder, Rights, RightsChange};
 
 fn record(of: Holder, rights: Option<Rights>) -> Result<()> {
-    if !catalog::keeps_keys()? || catalog::scoped_tables(None)?.is_empty() {
+    if !catalog::Feature::Keys.is_installed() || catalog::scoped_tables(None)?.is_empty() {
         return Ok(());
     }
     let change = RightsChange { of, rights };

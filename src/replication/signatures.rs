@@ -45,7 +45,7 @@ impl SignedLog for Keys {
     }
 
     fn own_windows(&self) -> Result<Vec<Window>> {
-        if catalog::retains()? { Window::all(self.log()?) } else { Ok(Vec::new()) }
+        if catalog::Feature::Retention.is_installed() { Window::all(self.log()?) } else { Ok(Vec::new()) }
     }
 }
 

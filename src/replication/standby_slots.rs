@@ -108,7 +108,7 @@ pub fn refusal() -> Failure {
 
 /// Returns the problems of the check `durability` that concern a failover.
 pub fn problems() -> Result<Vec<Problem>> {
-    if wal::is_in_recovery() || !catalog::keeps_losses()? {
+    if wal::is_in_recovery() || !catalog::Feature::Losses.is_installed() {
         return Ok(Vec::new());
     }
     let problem = if settings::standby_slots().is_none() { unprotected()? } else { waiting()? };

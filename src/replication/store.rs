@@ -205,11 +205,11 @@ impl Store for DatabaseStore {
     }
 
     fn transfers(&self, peer: &str) -> Result<Option<Transfers>> {
-        catalog::keeps_transfers()?.then(|| catalog::transfers(peer)).transpose()
+        catalog::Feature::Transfers.is_installed().then(|| catalog::transfers(peer)).transpose()
     }
 
     fn note_transfer(&self, peer: &str, change: Change) -> Result<()> {
-        if !catalog::keeps_transfers()? {
+        if !catalog::Feature::Transfers.is_installed() {
             return Ok(());
         }
         attempt::if_possible(|| catalog::change_transfers(peer, change, run::now_ms()))
@@ -221,7 +221,7 @@ impl Store for DatabaseStore {
     }
 
     fn own_keys(&self) -> Result<Option<OwnKeys>> {
-        if !catalog::keeps_keys()? {
+        if !catalog::Feature::Keys.is_installed() {
             return Ok(None);
         }
         let own = keyring::decide(gundb_trust::own_keys)?;
@@ -238,7 +238,7 @@ impl Store for DatabaseStore {
     }
 
     fn admit(&self, visitor: &PeerIdentity) -> Result<core::result::Result<Admitted, Denial>> {
-        if !catalog::keeps_keys()? {
+        if !catalog::Feature::Keys.is_installed() {
             return Ok(Ok(Admitted::default()));
         }
         let has_appended = || transaction::with(|t| t.xact.is_some());
@@ -258,7 +258,7 @@ impl Store for DatabaseStore {
     }
 
     fn recovery(&self, peer: &str, accept: Accept) -> Result<Recovery> {
-        if !catalog::keeps_keys()? {
+        if !catalog::Feature::Keys.is_installed() {
             return Ok(Recovery::None);
         }
         keyring::read(|keys| lost::recovery(keys, peer, accept == Accept::Any))
@@ -269,7 +269,7 @@ impl Store for DatabaseStore {
     }
 
     fn announcement(&self) -> Result<Option<Announcement>> {
-        catalog::keeps_signatures()?.then(|| keyring::read(Announcement::of)).transpose()
+        catalog::Feature::Signatures.is_installed().then(|| keyring::read(Announcement::of)).transpose()
     }
 
     fn windows(&self) -> Result<Vec<Window>> {
@@ -277,14 +277,14 @@ impl Store for DatabaseStore {
     }
 
     fn signing_key(&self) -> Result<Option<SigningKey>> {
-        if !catalog::keeps_signatures()? {
+        if !catalog::Feature::Signatures.is_installed() {
             return Ok(None);
         }
         if is_read_only() { keyring::read(stored_signing_key) } else { keyring::decide(signing_key) }
     }
 
     fn sign(&self, signer: &mut Signer, page: &Page) -> Result<()> {
-        if catalog::keeps_signatures()? { keyring::read(|keys| signer.sign(keys, page)) } else { Ok(()) }
+        if catalog::Feature::Signatures.is_installed() { keyring::read(|keys| signer.sign(keys, page)) } else { Ok(()) }
     }
 
     /// The configurations of this site's links leave those streams out already.

@@ -107,7 +107,7 @@ sql_function! {
         let name = call.required(call.text(0), "name")?;
         let found = members::read(&DatabaseLog::for_reading()?)?.retirement(name, &catalog::sites_named(name)?, Uuid::nil());
         let retirement = found.map_err(|why| Error::new(state::INVALID_PARAMETER, why))?;
-        for warning in if catalog::retains()? { retention::only_held_by(&Site, name)? } else { Vec::new() } {
+        for warning in if catalog::Feature::Retention.is_installed() { retention::only_held_by(&Site, name)? } else { Vec::new() } {
             boundary::warning_with_hint(warning, "Keep its disk, or a backup of it.")?;
         }
         catalog::append_definition(&retirement).map(|()| call.void())

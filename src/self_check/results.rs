@@ -41,7 +41,7 @@ pub fn all() -> Result<Vec<Listed>> {
 /// Returns the relations whose walk is due, the most urgent last. Notes since when new ones are due, and drops the
 /// results of those that are gone.
 pub fn due() -> Result<Vec<Oid>> {
-    if catalog::find_extension()?.is_none() || !catalog::checks_itself()? || is_restoring()? {
+    if catalog::find_extension()?.is_none() || !catalog::Feature::SelfCheck.is_installed() || is_restoring()? {
         return Ok(Vec::new());
     }
     let (mut all, now_ms) = (all()?, run::now_ms());
@@ -63,7 +63,7 @@ pub fn is_restoring() -> Result<bool> {
 
 /// Returns the digests for this site's report.
 pub fn digests() -> Result<Vec<Check>> {
-    if !catalog::checks_itself()? {
+    if !catalog::Feature::SelfCheck.is_installed() {
         return Ok(Vec::new());
     }
     Ok(in_rotation(all()?.into_iter().filter_map(|one| one.record.check), run::now_ms()))

@@ -149,7 +149,7 @@ impl Backend for Site {
     }
 
     fn has_lost_key(&self) -> Result<bool> {
-        Ok(catalog::keeps_signatures()? && keyring::read(has_lost_secret)?)
+        Ok(catalog::Feature::Signatures.is_installed() && keyring::read(has_lost_secret)?)
     }
 
     fn can_acknowledge(&self) -> Result<bool> {
@@ -349,11 +349,15 @@ impl Backend for Site {
     }
 
     fn delete_unlisted_parts(&mut self) -> Result<()> {
-        if catalog::keeps_transfers()? { catalog::delete_all_unlisted_parts() } else { Ok(()) }
+        if catalog::Feature::Transfers.is_installed() { catalog::delete_all_unlisted_parts() } else { Ok(()) }
     }
 
     fn unfinished_transfers(&self) -> Result<Vec<(String, Transfers)>> {
-        if catalog::keeps_transfers()? { catalog::all_transfers().map(Vec::from_iter) } else { Ok(Vec::new()) }
+        if catalog::Feature::Transfers.is_installed() {
+            catalog::all_transfers().map(Vec::from_iter)
+        } else {
+            Ok(Vec::new())
+        }
     }
 
     fn change_transfers(&mut self, peer: &str, change: transfer::Change) -> Result<()> {

@@ -42,7 +42,7 @@ impl From<Postponed> for Failure {
 /// Lets a history follow its last cut at once, and so the scopes of its table that need one. Fails if any has to wait.
 pub fn follow_cut(history: Oid) -> Result<()> {
     let stream = with_stream(history, |_, stream| Ok(stream.name.clone()))?;
-    if !catalog::retains()? {
+    if !catalog::Feature::Retention.is_installed() {
         return Ok(());
     }
     let mut streams =

@@ -47,7 +47,7 @@ pub fn here() -> Location {
 /// Returns whether this database may exchange events now.
 pub fn standing() -> Result<Standing> {
     // SAFETY: reads a flag. A standby exchanges nothing.
-    if unsafe { pg_sys::RecoveryInProgress() } || !catalog::has_place()? {
+    if unsafe { pg_sys::RecoveryInProgress() } || !catalog::Feature::Place.is_installed() {
         return Ok(Standing::Settled);
     }
     let recorded = catalog::recorded_place()?;
@@ -67,7 +67,11 @@ pub fn standing() -> Result<Standing> {
 
 /// Returns the promotion of this primary, if it was announced and its place is not recorded yet.
 pub fn unrecorded_promotion() -> Result<Option<Promotion>> {
-    Ok(if catalog::has_place()? { catalog::recorded_place()?.as_ref().and_then(promotion_from) } else { None })
+    Ok(if catalog::Feature::Place.is_installed() {
+        catalog::recorded_place()?.as_ref().and_then(promotion_from)
+    } else {
+        None
+    })
 }
 
 /// Records the place after a lossless promotion. Returns false if another transaction is doing that.
@@ -99,7 +103,8 @@ fn promotion_from(recorded: &Recorded) -> Option<Promotion> {
 /// that it had before them. A base backup that was started without a new timeline gets one that is made up.
 pub fn before_promotions() -> Result<Location> {
     let now = here();
-    let Some(recorded) = (if catalog::has_place()? { catalog::recorded_place()? } else { None }) else {
+    let Some(recorded) = (if catalog::Feature::Place.is_installed() { catalog::recorded_place()? } else { None })
+    else {
         return Ok(now);
     };
     let Recorded { place, first, .. } = &recorded;

@@ -290,7 +290,7 @@ pub fn retry(call: Call) -> Result<i64> {
 
 /// Raises an error if a table belongs to a view and no longer has the columns and key that maintenance needs.
 pub fn refuse_unfit(table: Oid) -> Result<()> {
-    if !catalog::has_views()? {
+    if !catalog::Feature::Views.is_installed() {
         return Ok(());
     }
     let Some(record) = catalog::view_of_table(table)? else { return Ok(()) };

@@ -33,7 +33,7 @@ pub fn definition(text: &str, strict: bool) -> Result<Definition> {
 
 /// Raises an error if a view needs tables that the installed version of the extension lacks.
 pub fn refuse_before_update(view: &View) -> Result<()> {
-    if !(view.has_last_step() || view.shape().has_members()) || catalog::has_view_notes()? {
+    if !(view.has_last_step() || view.shape().has_members()) || catalog::Feature::ViewNotes.is_installed() {
         return Ok(());
     }
     let error = Error::new(state::WRONG_STATE, "the view needs version 0.5.0 of the extension");

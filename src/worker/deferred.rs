@@ -73,7 +73,7 @@ impl Deferred {
             return Ok(false);
         }
         let mut is_table_made = false;
-        let here = || Ok::<_, Failure>(transaction(catalog::has_applied)?);
+        let here = || Ok::<_, Failure>(transaction(|| Ok(catalog::Feature::Deliveries.is_installed()))?);
         mine.deferred(DeferredWork::MissingTables).check(|| {
             let created = transaction(replication::create_missing_tables)?;
             is_table_made = created.made;

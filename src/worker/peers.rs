@@ -343,7 +343,7 @@ impl Peers {
 /// Returns the password of the code with which this site is joining a peer, if it has one.
 fn first_password(peer: &Peer) -> Result<Option<String>> {
     let Some(key) = Options::parse(&peer.options)?.key else { return Ok(None) };
-    if !catalog::keeps_keys()? {
+    if !catalog::Feature::Keys.is_installed() {
         return Ok(None);
     }
     let codes = keyring::read(gundb_trust::own_keys)?.0.codes;

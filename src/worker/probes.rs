@@ -26,7 +26,7 @@ impl Probes {
         if let Some((at, _)) = self.next.filter(|(at, seen)| now < *at && *seen == generation) {
             return Ok(at - now);
         }
-        let found = chore("look for quiet sessions", || match catalog::keeps_contacts()? {
+        let found = chore("look for quiet sessions", || match catalog::Feature::Contacts.is_installed() {
             true => Ok((catalog::open_sessions()?, catalog::shortest_expected_ms()?)),
             false => Ok((Vec::new(), None)),
         })?;

@@ -223,7 +223,9 @@ impl KeyBlocks {
                         .insert(stream.clone(), options.clone())
                         .is_some_and(|before| before != options)
                 {
-                    for_table(table, || if catalog::takes_options()? { catalog::count_again(table) } else { Ok(()) })?;
+                    for_table(table, || {
+                        if catalog::Feature::TableOptions.is_installed() { catalog::count_again(table) } else { Ok(()) }
+                    })?;
                     self.touched.streams.push(stream.clone());
                 }
                 self.settled.extend(settled.map(|settled| (stream, settled)));
@@ -276,7 +278,9 @@ fn reporting<T>(table: Oid, f: impl FnOnce() -> Result<T>) -> Result<Option<T>> 
         Err(failure) => failure,
     };
     let is_passing = [state::LOCK_NOT_AVAILABLE, state::DEADLOCK, state::CANCELED];
-    if is_passing.iter().any(|one| failure.sqlstate().as_bytes() == *one) || !catalog::notes_columns()? {
+    if is_passing.iter().any(|one| failure.sqlstate().as_bytes() == *one)
+        || !catalog::Feature::ColumnNotes.is_installed()
+    {
         return Err(failure);
     }
     let (sqlstate, message) = (failure.sqlstate(), failure.message());

@@ -122,8 +122,10 @@ fn is_ready_for(duty: Duty) -> Result<bool> {
         return Ok(false);
     }
     Ok(match duty {
-        Duty::Revocations | Duty::LateEvents => catalog::keeps_keys()?,
+        Duty::Revocations | Duty::LateEvents => catalog::Feature::Keys.is_installed(),
         Duty::Orders => catalog::forgets()? && !catalog::is_being_restored()?,
-        Duty::Retention | Duty::Deletion | Duty::Delivery => catalog::retains()? && !catalog::is_being_restored()?,
+        Duty::Retention | Duty::Deletion | Duty::Delivery => {
+            catalog::Feature::Retention.is_installed() && !catalog::is_being_restored()?
+        }
     })
 }

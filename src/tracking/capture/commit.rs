@@ -90,7 +90,7 @@ fn refuse_new_triggers() -> Result<bool> {
         has_user_code = true;
         let views =
             stream::of_table(history)?.into_iter().flat_map(|it| Vec::from_iter(it.views.iter().map(|v| v.relation)));
-        if catalog::has_commit_trigger()? && catalog::have_user_triggers(views.chain([history]))? {
+        if catalog::Feature::CommitTrigger.is_installed() && catalog::have_user_triggers(views.chain([history]))? {
             let label = catalog::quoted_table(changed)?;
             let message = format!("the history of table {label} got a trigger during this transaction");
             return Err(Error::new(state::SERIALIZATION, message).hint("Run the transaction again.").into());

@@ -28,7 +28,9 @@ pub fn queue_for(tracked: &Tracked) -> Result<()> {
 
 /// Queues the trigger if the transaction has changes that are not events yet.
 pub fn queue() -> Result<()> {
-    if transaction::with(|t| t.changes.is_empty() || t.changes.is_trigger_queued()) || !catalog::has_commit_trigger()? {
+    if transaction::with(|t| t.changes.is_empty() || t.changes.is_trigger_queued())
+        || !catalog::Feature::CommitTrigger.is_installed()
+    {
         return Ok(());
     }
     catalog::queue_commit_trigger()?;

@@ -45,7 +45,7 @@ pub fn of(tracked: &Tracked, options: &TableOptions) -> Result<Vec<ColumnRule>> 
             // Without the parent the query fails, which health tells.
             parent_key: found.map_or_else(|| "id".to_owned(), |(_, key)| key),
             is_number: column.scale.is_some(),
-            may_be_elsewhere: is_partial && catalog::keeps_losses()?,
+            may_be_elsewhere: is_partial && catalog::Feature::Losses.is_installed(),
         };
         let name = format!("{property} refers to {parent_name}");
         rules.push(ColumnRule {
@@ -115,7 +115,10 @@ pub struct KeyCheck {
 /// Checks the rows of the events that are not `checked`. Returns None if the whole query must always run: for a
 /// small table, for a `check`, and for a parent whose changes are no events.
 pub fn check_by_key(rule: &Rule, checked: Option<&Clock>) -> Result<Option<KeyCheck>> {
-    if rule.is_check || !catalog::keeps_losses()? || catalog::pages_of(rule.table)?.total <= SMALL_PAGES_MAX / 2 {
+    if rule.is_check
+        || !catalog::Feature::Losses.is_installed()
+        || catalog::pages_of(rule.table)?.total <= SMALL_PAGES_MAX / 2
+    {
         return Ok(None);
     }
     let Some(tracked) = table::find(rule.table)? else { return Ok(None) };

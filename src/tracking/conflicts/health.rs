@@ -17,7 +17,7 @@ use std::collections::HashSet;
 pub fn check() -> Result<Finding> {
     const WELL: &str = "No transactions have overlapped, and no declared rule is broken.";
     let tables: HashSet<_> = catalog::tracked_tables()?.into_iter().map(|(table, _)| table).collect();
-    if tables.is_empty() || !catalog::takes_options()? {
+    if tables.is_empty() || !catalog::Feature::TableOptions.is_installed() {
         return Ok(Finding::of(Check::Conflicts, [], WELL));
     }
     ensure_readable(&["contested", "contested_search", "table_rule"])?;
@@ -50,7 +50,7 @@ pub fn unsearched() -> Result<HashSet<Oid>> {
         catalog::searched_relations()?.iter().for_each(|table| _ = tables.remove(table));
     }
     let is_shared = !tables.is_empty()
-        && catalog::takes_options()?
+        && catalog::Feature::TableOptions.is_installed()
         && (catalog::has_peered()? || catalog::tracking_sites()?.len() > 1);
     Ok(if is_shared { tables } else { HashSet::new() })
 }

@@ -19,7 +19,7 @@ use gundb_core::SiteId;
 
 /// Returns another site that tracks the table, if this site's table is blank and has yet to join it.
 pub fn awaited_site(tracked: &Tracked) -> Result<Option<SiteId>> {
-    if !tracked.is_blank() || !catalog::shares_tables()? {
+    if !tracked.is_blank() || !catalog::Feature::SharedTables.is_installed() {
         return Ok(None);
     }
     let site = catalog::tracked_at(&tracked.stream)?;
@@ -40,7 +40,7 @@ pub fn has_written(stream: &str) -> Result<bool> {
 
 /// Runs when a row is changed. Makes a blank copy a table of this site's own, unless it has to join another's.
 pub fn before_write(tracked: &Tracked) -> Result<()> {
-    if !tracked.is_blank() || !catalog::shares_tables()? {
+    if !tracked.is_blank() || !catalog::Feature::SharedTables.is_installed() {
         return Ok(());
     }
     if let Some(site) = awaited_site(tracked)? {

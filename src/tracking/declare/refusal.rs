@@ -34,7 +34,7 @@ pub fn objection(table: Oid, facts: &Trackable, label: &str) -> Result<Option<(S
     let unless = |why: &str, hint: String| Ok(Some((why.to_owned(), Some(hint))));
     match facts.kind.as_str() {
         "r" => {}
-        "p" if catalog::tracks_partitions()? => {}
+        "p" if catalog::Feature::Partitions.is_installed() => {}
         "p" => return unless("it is partitioned", "ALTER EXTENSION gundb UPDATE;".to_owned()),
         "v" => return because("it is a view"),
         "m" => return because("it is a materialized view"),

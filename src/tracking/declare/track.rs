@@ -254,7 +254,7 @@ fn again(table: Oid, stream_table: Oid, options: &Options) -> Result<Tracked> {
     follow_cut(stream_table)?;
     let mut before = table::find(table)?.ok_or_else(|| internal("a tracked table is not tracked"))?;
     scopes::declare::lock_scopes(&before)?;
-    if before.is_blank() && catalog::shares_tables()? && !blank_copies::has_own_events(&before)? {
+    if before.is_blank() && catalog::Feature::SharedTables.is_installed() && !blank_copies::has_own_events(&before)? {
         blank_copies::make_own(&before)?;
     } else if let Some(origin) = before.declarations.origin {
         first_values::publish(&before, origin, Proposals::new())?;
@@ -267,7 +267,7 @@ fn again(table: Oid, stream_table: Oid, options: &Options) -> Result<Tracked> {
     // Without `theirs` only the later beginning gives way, or two sites could each revert their own rows.
     let first = declarations.origins().find(|origin| !options.theirs || Some(*origin) != declarations.origin);
     let origin = first.or(declarations.origin).map_or_else(run::site, Ok)?;
-    let is_new_origin = Some(origin) != declarations.origin && catalog::shares_tables()?;
+    let is_new_origin = Some(origin) != declarations.origin && catalog::Feature::SharedTables.is_installed();
     if is_new_origin && (first.is_some() || has_events_of_others(&before, &own_sites()?)?) {
         if !catalog::table_definitions(&before.stream, &[catalog::TABLE_SCOPED])?.is_empty() {
             let hint = "Make a new site of this one, and copy its rows there.";
@@ -297,7 +297,7 @@ fn declare(table: Oid, arguments: Vec<String>, origin: SiteId, choices: Choices,
     let describe =
         |choices| with_relation(table, |relation| unsafe { table::describe(relation, arguments.clone(), choices) });
     let plain = describe(Some(Choices::default()))?;
-    if !catalog::shares_tables()? {
+    if !catalog::Feature::SharedTables.is_installed() {
         return Ok(plain);
     }
     let excluded_before = choices.exclude.clone();

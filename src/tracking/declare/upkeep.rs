@@ -57,7 +57,7 @@ pub fn step(tracked: &Tracked, rewrite: Rewrite) -> Result<Left> {
         || overrules
         || first_values::stale(tracked).next().is_some()
         || can_join(tracked)?;
-    if !has_work || !catalog::notes_columns()? {
+    if !has_work || !catalog::Feature::ColumnNotes.is_installed() {
         return Ok(Left::Nothing);
     }
     let awaiting = spi::with_latest_snapshot(catalog::awaiting_cuts)?;

@@ -51,7 +51,7 @@ pub fn skip_keys(patience: LockTimeout) -> Result<bool> {
     if failures.is_empty() {
         // SAFETY: reads the clock.
         database.set_keys_fresh(running.run, if has_skipped { 0 } else { unsafe { pg_sys::GetCurrentTimestamp() } });
-        if !has_skipped && catalog::keeps_keys()? {
+        if !has_skipped && catalog::Feature::Keys.is_installed() {
             catalog::set_trust_note(SKIPPED_AT, Some(&place_as_note()))?;
         }
     }
@@ -60,7 +60,7 @@ pub fn skip_keys(patience: LockTimeout) -> Result<bool> {
 
 /// Runs when the database is settled. A dump would carry the note, and may be restored in the same place.
 pub fn end_skipping() -> Result<()> {
-    if catalog::keeps_keys()? { catalog::set_trust_note(SKIPPED_AT, None) } else { Ok(()) }
+    if catalog::Feature::Keys.is_installed() { catalog::set_trust_note(SKIPPED_AT, None) } else { Ok(()) }
 }
 
 fn place_as_note() -> String {
@@ -71,7 +71,7 @@ fn place_as_note() -> String {
 
 /// Returns true if the sequences have skipped here before, as before a restart.
 fn has_skipped_here() -> Result<bool> {
-    Ok(catalog::keeps_keys()? && catalog::trust_note(SKIPPED_AT)? == Some(place_as_note()))
+    Ok(catalog::Feature::Keys.is_installed() && catalog::trust_note(SKIPPED_AT)? == Some(place_as_note()))
 }
 
 /// Makes each sequence skip that has not done so in this process. Returns the failures.

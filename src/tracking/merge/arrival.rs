@@ -82,7 +82,7 @@ pub unsafe fn bring_in(
     lanes: &[(SiteId, Lane, u64)],
     events: Option<&[&Event]>,
 ) -> Result<()> {
-    if !catalog::shares_tables()? {
+    if !catalog::Feature::SharedTables.is_installed() {
         return Ok(());
     }
     let each_key = |found: &mut dyn FnMut(String, Lateness, &Stored) -> Result<()>| {

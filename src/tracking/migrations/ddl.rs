@@ -99,7 +99,8 @@ pub unsafe fn before(node: *const pg_sys::Node, is_subcommand: bool) -> Result<O
     if let Some(sequence) = statement.sequence {
         // Within ALTER TABLE, the table's own turn comes when the whole statement is done.
         let afterwards = Afterwards { sequence: Some(sequence), ..Afterwards::default() };
-        return Ok((!is_subcommand && !spi::is_own_ddl() && catalog::notes_columns()?).then_some(afterwards));
+        return Ok((!is_subcommand && !spi::is_own_ddl() && catalog::Feature::ColumnNotes.is_installed())
+            .then_some(afterwards));
     }
     for relative in &statement.relatives {
         if catalog::is_tracked(*relative)? {
@@ -120,7 +121,7 @@ pub unsafe fn before(node: *const pg_sys::Node, is_subcommand: bool) -> Result<O
         TASKS.with_borrow_mut(|all| all.insert(node.addr(), tasks));
         node.addr()
     });
-    let renames = statement.renames && !spi::is_own_ddl() && catalog::notes_columns()?;
+    let renames = statement.renames && !spi::is_own_ddl() && catalog::Feature::ColumnNotes.is_installed();
     if renames {
         statement.altered.map_or(Ok(()), refuse_new_sequence_name)?;
         UNTRACKED.set(untracked_tables::with_streams(statement.altered)?);

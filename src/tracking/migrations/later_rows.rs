@@ -66,7 +66,7 @@ pub fn set_moment(moment: Moment) -> Result<()> {
 /// Creates the triggers, before a statement of a script that may write rows.
 pub fn raise(script: &step::Part) -> Result<()> {
     let Some(moment) = GUARD.with_borrow(|guard| guard.moment.clone()) else { return Ok(()) };
-    let mut tables = if catalog::keeps_losses()? { catalog::tracked_tables()? } else { Vec::new() };
+    let mut tables = if catalog::Feature::Losses.is_installed() { catalog::tracked_tables()? } else { Vec::new() };
     tables.sort_by_key(|(table, _)| table.to_u32());
     let lacks_scopes = !script.from_scopes.is_empty() && spi::as_owner(linked_streams::lacks_scopes)?;
     let mut found = Vec::new();

@@ -41,7 +41,7 @@ impl From<Final> for Failure {
 
 /// Fails if one of these events is in the closed history of a table.
 pub fn refuse_final(stream: &str, ids: &[Uuid]) -> Result<()> {
-    if !catalog::retains()? || !catalog::has_rows(stream)? {
+    if !catalog::Feature::Retention.is_installed() || !catalog::has_rows(stream)? {
         return Ok(());
     }
     old_stream::refuse_revert(stream, ids)?;

@@ -30,7 +30,7 @@ struct Untracked {
 
 /// Notes the stream of a table that has just lost its triggers, unless its name tells.
 pub fn note(table: Oid, stream: &str) -> Result<()> {
-    if !catalog::shares_tables()? || stream_of(table)? == stream {
+    if !catalog::Feature::SharedTables.is_installed() || stream_of(table)? == stream {
         return Ok(());
     }
     let name = catalog::stream_name_of_table(table)?;

@@ -280,6 +280,6 @@ pub fn has_come_back(stream: &str) -> Result<bool> {
     let history = stream::table_by_name(stream)?.map(stream::of_table).transpose()?.flatten();
     Ok(history.is_none_or(|history| history.by_key_but_updates.is_none())
         && Declarations::read(stream)?.own_layout()?.is_some_and(|layout| !layout.types.is_empty())
-        && catalog::notes_columns()?
+        && catalog::Feature::ColumnNotes.is_installed()
         && catalog::column_bases(stream)?.is_empty())
 }

@@ -21,6 +21,7 @@ pub fn lacks_scopes() -> Result<bool> {
 
 /// Returns no links if they cannot be read now.
 pub fn all() -> Result<Vec<catalog::LinkFilters>> {
-    let is_readable = catalog::keeps_contacts()? && monitoring::why_unreadable(catalog::PEERS.tables)?.is_none();
+    let is_readable =
+        catalog::Feature::Contacts.is_installed() && monitoring::why_unreadable(catalog::PEERS.tables)?.is_none();
     if is_readable { catalog::link_filters() } else { Ok(Vec::new()) }
 }

@@ -516,7 +516,7 @@ pub unsafe fn describe(
 
 /// Marks the columns whose rows were written under other definitions than hold now.
 fn mark_stale(tracked: &mut Description) -> Result<()> {
-    if !catalog::notes_columns()? {
+    if !catalog::Feature::ColumnNotes.is_installed() {
         return Ok(());
     }
     let recorded = catalog::column_bases(&tracked.stream)?;

@@ -18,7 +18,7 @@ pub fn problems(tracked: &Tracked, label: &str) -> Result<Vec<Problem>> {
         } else {
             let OrphanCount { orphans, age_ms } =
                 catalog::orphan_count(&link)?.unwrap_or(OrphanCount { orphans: 0, age_ms: None });
-            is_unsearched |= catalog::keeps_losses()? && age_ms.is_none_or(|age_ms| age_ms > 2 * DAY_MS);
+            is_unsearched |= catalog::Feature::Losses.is_installed() && age_ms.is_none_or(|age_ms| age_ms > 2 * DAY_MS);
             orphans
         };
         *(if link.foreign_key.is_some() { &mut orphans } else { &mut strays }) += count;

@@ -64,7 +64,7 @@ pub fn count_now() -> Result<()> {
 /// Returns the links whose children are large, each with the table whose health tells of it.
 fn large_links() -> Result<Vec<(Rc<Tracked>, Link)>> {
     let (mut tables, mut large) = (BTreeSet::new(), Vec::new());
-    if !catalog::keeps_losses()? || catalog::is_being_restored()? {
+    if !catalog::Feature::Losses.is_installed() || catalog::is_being_restored()? {
         return Ok(large);
     }
     let tracked = BTreeSet::from_iter(catalog::tracked_tables()?.into_iter().map(|(table, _)| table.to_u32()));
@@ -90,7 +90,7 @@ fn large_links() -> Result<Vec<(Rc<Tracked>, Link)>> {
 
 /// Brings the watches in line with the links of large tables.
 pub fn renew(watches: &mut Vec<Watch>) -> Result<()> {
-    if catalog::find_extension()?.is_none() || !catalog::keeps_losses()? {
+    if catalog::find_extension()?.is_none() || !catalog::Feature::Losses.is_installed() {
         return Ok(());
     }
     let large = Vec::from_iter(large_links()?.into_iter().map(|(tracked, link)| (tracked.table, link)));

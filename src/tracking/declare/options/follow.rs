@@ -35,7 +35,10 @@ pub fn follow(tracked: &Tracked) -> Result<bool> {
 pub fn confirm(tracked: &Tracked) -> Result<()> {
     let site = run::site()?;
     let (confirmation, last) = (Confirmation::of(tracked.options()), tracked.declarations.confirmations.get(&site));
-    if tracked.declarations.schema.is_some() && last != Some(&confirmation) && catalog::takes_options()? {
+    if tracked.declarations.schema.is_some()
+        && last != Some(&confirmation)
+        && catalog::Feature::TableOptions.is_installed()
+    {
         let had_quiet = |last: &&Confirmation| last.quiet != TableOptions::default().digest();
         if last.filter(had_quiet).is_some_and(|last| last.quiet != confirmation.quiet) {
             catalog::search_again(tracked.table)?;

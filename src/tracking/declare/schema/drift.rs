@@ -22,7 +22,7 @@ const NAMES_MAX: usize = 5;
 
 /// Adds all differences between the tables here and those that should be here.
 pub fn problems(found: &mut Vec<Problem>) -> Result<()> {
-    if !catalog::shares_tables()? {
+    if !catalog::Feature::SharedTables.is_installed() {
         return Ok(());
     }
     let tracked = catalog::tracked_tables()?;

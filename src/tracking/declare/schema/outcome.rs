@@ -151,7 +151,7 @@ impl<'a> Plan<'a> {
         if !self.request.has_further_options() {
             return Ok(false);
         }
-        if !catalog::takes_options()? {
+        if !catalog::Feature::TableOptions.is_installed() {
             let error = Error::new(state::WRONG_STATE, "these options need version 0.5.0 of the extension");
             return Err(error.hint("ALTER EXTENSION gundb UPDATE;").into());
         }

@@ -22,7 +22,7 @@ fn warn(opening: &str, names: &[String], hint: &str) -> Result<()> {
 /// that may still be used.
 pub fn expected_links() -> Result<Vec<LinkFilters>> {
     let mut links = linked_streams::all()?;
-    if !catalog::keeps_keys()? {
+    if !catalog::Feature::Keys.is_installed() {
         return Ok(links);
     }
     let gone = keyring::read(|keys| revocation::gone(keys, keys.retired()?))?;

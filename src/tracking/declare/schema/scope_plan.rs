@@ -46,7 +46,7 @@ impl ScopePlan {
             let choices = Choices(marked.map(|(name, _)| (name.clone(), Ok(Choice::Everywhere))).collect());
             return Ok(ScopePlan { choices, each, ..ScopePlan::default() });
         }
-        if !catalog::takes_options()? {
+        if !catalog::Feature::TableOptions.is_installed() {
             let error = Error::new(state::WRONG_STATE, "scopes need version 0.5.0 of the extension");
             return Err(error.hint("ALTER EXTENSION gundb UPDATE;").into());
         }

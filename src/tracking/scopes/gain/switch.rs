@@ -151,7 +151,7 @@ fn divide(before: &Tracked, scoping: &Scoping) -> Result<Rc<Tracked>> {
 
 fn note_switch(stream: &str, scoping: &Scoping) -> Result<()> {
     let Some(gained) = &scoping.gained else { return Ok(()) };
-    if !catalog::keeps_old_streams()? {
+    if !catalog::Feature::OldStreams.is_installed() {
         let message = "scopes need version 0.5.0 of the extension; run ALTER EXTENSION gundb UPDATE";
         return Err(Error::new(state::WRONG_STATE, message).into());
     }
