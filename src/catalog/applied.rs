@@ -1,10 +1,11 @@
 //! The statement that stores events of other sites, a whole delivery at a time.
 
+use crate::catalog::query::{Query};
 use crate::catalog::argument::{chains, hlcs, int8s, texts, uuids};
 use crate::catalog::extension;
 use crate::error::Result;
 use crate::pg::datum::to_stored;
-use crate::pg::spi::{self, Mode, arg};
+use crate::pg::spi::{Mode, arg};
 use gundb_core::Event;
 use pgrx::pg_sys::Datum;
 
@@ -26,13 +27,11 @@ pub fn insert_events(label: &str, events: &[&Event]) -> Result<usize> {
         texts(events.iter().map(|event| Some(event.data.as_str()))),
         texts(events.iter().map(|event| Some(event.meta.as_str()))),
     ];
-    spi::connect(|spi| {
-        let statement = format!(
+    let statement = format!(
             "INSERT INTO {label} (site, lane, seq, hlc, xact, epoch, id, chain, salt, type, key, data, meta)
              SELECT site, lane, seq, hlc, xact, epoch, id, chain, salt, type, key, data::pg_catalog.jsonb, meta::pg_catalog.jsonb
                FROM unnest($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)
                     AS e (site, lane, seq, hlc, xact, epoch, id, chain, salt, type, key, data, meta)"
         );
-        Ok(spi.run(&statement, &args, Mode::Write, 0)?.len())
-    })
+        Query::caller(Mode::Write).count(&statement, &args)
 }

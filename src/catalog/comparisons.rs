@@ -1,8 +1,9 @@
 //! Results of comparisons with peers, which the worker stores for the session that asked.
 
+use crate::catalog::query::{Query};
 use crate::catalog::argument::clock_arg;
 use crate::error::Result;
-use crate::pg::spi::{self, Mode, arg, as_owner};
+use crate::pg::spi::{Mode, arg, Row};
 use gundb_core::Clock;
 use pgrx::pg_sys::{self, Datum};
 
@@ -17,30 +18,17 @@ pub fn store_comparison(token: i64, compared: &Compared) -> Result<()> {
         arg::text_or_null(problem.map(String::as_str)),
         arg::text_or_null(report.map(String::as_str)),
     ];
-    as_owner(|| {
-        spi::connect(|spi| {
-            let old = "DELETE FROM gundb.comparison WHERE made < pg_catalog.now() - interval '1 hour'";
-            spi.run(old, &[], Mode::Write, 0)?;
+    let old = "DELETE FROM gundb.comparison WHERE made < pg_catalog.now() - interval '1 hour'";
+            Query::owner(Mode::Write).run(old, &[])?;
             let new = "INSERT INTO gundb.comparison (token, problem, report) VALUES ($1, $2, $3::jsonb) ON CONFLICT DO NOTHING";
-            spi.run(new, &args, Mode::Write, 0).map(drop)
-        })
-    })
+            Query::owner(Mode::Write).run(new, &args)
 }
 
 /// Returns the result of a comparison, as of now; None if there is none yet.
 pub fn comparison(token: i64) -> Result<Option<Compared>> {
-    as_owner(|| {
-        spi::with_latest_snapshot(|| {
-            spi::connect(|spi| {
-                let statement = "SELECT problem, report::text FROM gundb.comparison WHERE token = $1";
-                let rows = spi.run(statement, &[arg::int8(token)], Mode::Read, 1)?;
-                Ok(rows.first().map(|row| match (row.text(1), row.text(2)) {
-                    (None, Some(report)) => Ok(report),
-                    (problem, _) => Err(problem.unwrap_or_default()),
-                }))
-            })
-        })
-    })
+let compared = |row: Row| match (row.text(1), row.text(2)) { (None, Some(report)) => Ok(report), (problem, _) => Err(problem.unwrap_or_default()), };
+ let statement = "SELECT problem, report::text FROM gundb.comparison WHERE token = $1";
+ Query::owner(Mode::Read).as_of_now().first(statement, &[arg::int8(token)], |row| Some(compared(row)))
 }
 
 /// A peer's answer to a request to flush.
@@ -57,7 +45,7 @@ pub fn store_flushed(peer: &str, answer: &Flushed) -> Result<()> {
     let statement = "INSERT INTO gundb.comparison (token, report)
                      VALUES (hashtextextended($1, 0), jsonb_build_object('clock', $2::text, 'is_on_disk', $3))
                          ON CONFLICT (token) DO UPDATE SET made = excluded.made, report = excluded.report";
-    as_owner(|| spi::connect(|spi| spi.run(statement, &args, Mode::Write, 0).map(drop)))
+    Query::owner(Mode::Write).run(statement, &args)
 }
 
 /// Returns a peer's last answer to a request to flush, if it came after `moment`, in microseconds since 2000.
@@ -65,14 +53,8 @@ pub fn flushed_since(peer: &str, moment: i64) -> Result<Option<Flushed>> {
     let args = [arg::text(peer), arg::of(pg_sys::TIMESTAMPTZOID, Some(Datum::from(moment)))];
     let statement = "SELECT (report->>'clock')::gundb.clock, report->'is_on_disk' = 'true' FROM gundb.comparison
                       WHERE token = hashtextextended($1, 0) AND made > $2 AND made <= pg_catalog.clock_timestamp()";
-    as_owner(|| {
-        spi::with_latest_snapshot(|| {
-            spi::connect(|spi| {
-                let Some(row) = spi.run(statement, &args, Mode::Read, 1)?.first() else { return Ok(None) };
-                Ok(row.clock(1)?.map(|clock| Flushed { clock, is_on_disk: row.bool(2) == Some(true) }))
-            })
-        })
-    })
+    let flushed = |row: Row| Ok(row.clock(1)?.map(|clock| Flushed { clock, is_on_disk: row.bool(2) == Some(true) }));
+ Query::owner(Mode::Read).as_of_now().try_first(statement, &args, flushed).map(Option::flatten)
 }
 
 /// A view's definition as texts.
@@ -86,12 +68,9 @@ pub struct ViewWords {
 
 /// Returns the definitions of all views.
 pub fn view_words() -> Result<Vec<ViewWords>> {
-    as_owner(|| {
-        spi::with_latest_snapshot(|| {
-            spi::connect(|spi| {
-                // The source of a reducer determines its result; its schema and name do not.
-                let statement = format!(
-                    "SELECT CASE WHEN pg_catalog.count(*) OVER (PARTITION BY c.relname) > 1
+// The source of a reducer determines its result; its schema and name do not.
+ let statement = format!(
+        "SELECT CASE WHEN pg_catalog.count(*) OVER (PARTITION BY c.relname) > 1
                                  THEN pg_catalog.format('%s.%s', n.nspname, c.relname) ELSE c.relname::text END,
                             d.stream, d.columns::text, d.key, d.types::text, d.filter, d.deletes::text, d.initial::text,
                             CASE WHEN d.initial IS NOT NULL THEN
@@ -101,19 +80,9 @@ pub fn view_words() -> Result<Vec<ViewWords>> {
                        JOIN pg_catalog.pg_class c ON c.oid = d.relation
                        JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
                       ORDER BY 1",
-                    super::views::begins_expression()?
-                );
-                let rows = spi.run(&statement, &[], Mode::Read, 0)?;
-                Ok(rows
-                    .iter()
-                    .map(|row| ViewWords {
-                        name: row.text(1).unwrap_or_default(),
-                        stream: row.text(2).unwrap_or_default(),
-                        // A view without begin has the same words as at sites of earlier versions.
-                        words: (3..=9).map(|column| row.text(column)).chain(row.text(10).map(Some)).collect(),
-                    })
-                    .collect())
-            })
-        })
-    })
+        super::views::begins_expression()
+    );
+ Query::owner(Mode::Read).as_of_now().rows(&statement, &[], |row| Some(ViewWords { name: row.text(1)?, stream: row.text(2)?,
+ // A view without begin has the same words as at sites of earlier versions.
+ words: (3..=9).map(|column| row.text(column)).chain(row.text(10).map(Some)).collect(), }))
 }

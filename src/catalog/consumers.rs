@@ -1,10 +1,10 @@
 //! Consumers: durable positions, each moved in the transaction of its caller.
 
+use crate::catalog::query::{Query, ALL_ROWS};
 use crate::catalog::argument::{texts, uuids};
 use crate::catalog::{Feature, clock_arg, text_array_arg};
 use crate::error::{Error, Result, state};
-use crate::pg::datum;
-use crate::pg::spi::{self, Mode, Spi, arg, as_owner};
+use crate::pg::spi::{Mode, arg};
 use gundb_core::Clock;
 use gundb_core::fold::REVERTED;
 use pgrx::pg_sys;
@@ -24,23 +24,15 @@ pub fn create_consumer(name: &str, stream: Option<&str>, types: Option<&[String]
     // SAFETY: reads the current user.
     let caller = unsafe { pg_sys::GetUserId() };
     let position = clock_arg(position)?;
-    as_owner(|| {
-        spi::connect(|spi| {
-            let rows = spi.run(
-                "INSERT INTO gundb.consumer_state (name, stream, types, position, owner)
-                 VALUES ($1, $2, $3, $4, $5::pg_catalog.regrole) ON CONFLICT DO NOTHING",
-                &[arg::text(name), arg::text_or_null(stream), text_array_arg(types), position, arg::oid(caller)],
-                Mode::Write,
-                0,
-            )?;
-            if rows.is_empty() {
+    let statement = "INSERT INTO gundb.consumer_state (name, stream, types, position, owner)
+                 VALUES ($1, $2, $3, $4, $5::pg_catalog.regrole) ON CONFLICT DO NOTHING";
+let args = [arg::text(name), arg::text_or_null(stream), text_array_arg(types), position, arg::oid(caller)];
+if Query::owner(Mode::Write).count(statement, &args)? == 0 {
                 return Err(Error::new(state::DUPLICATE_OBJECT, format!("consumer \"{name}\" already exists"))
                     .hint("To move it: SELECT gundb.seek_consumer('name', ...);")
                     .into());
             }
             Ok(())
-        })
-    })
 }
 
 /// Locks a consumer that the caller owns, after waiting for other transactions that use it.
@@ -56,85 +48,37 @@ pub fn peek_consumer(name: &str) -> Result<Consumer> {
 fn read_consumer(name: &str, locking: &str) -> Result<Consumer> {
     // SAFETY: reads the current user.
     let caller = unsafe { pg_sys::GetUserId() };
-    as_owner(|| {
-        spi::connect(|spi| {
-            let rows = spi.run(
-                &format!(
-                    "SELECT stream, types, position,
+    let statement = format!(
+        "SELECT stream, types, position,
                         coalesce(pg_catalog.pg_has_role($2, owner::oid, 'USAGE'), false)
                    FROM gundb.consumer_state WHERE name = $1 {locking}"
-                ),
-                &[arg::text(name), arg::oid(caller)],
-                Mode::Write,
-                0,
-            )?;
-            let Some(row) = rows.first() else {
-                let rows = spi.run("SELECT name FROM gundb.consumer_state", &[], Mode::Write, 0)?;
-                let names = rows.iter().filter_map(|row| row.text(1)).collect::<Vec<_>>();
-                let error = Error::new(state::UNDEFINED_CONSUMER, format!("consumer \"{name}\" does not exist"));
-                return Err(match gundb_core::suggest::similar(name, names.iter().map(String::as_str)) {
-                    Some(similar) => error.hint(format!("Did you mean \"{similar}\"?")),
-                    None => error.hint("Create it with SELECT gundb.create_consumer('name', 'stream');"),
-                }
-                .into());
-            };
-            if row.bool(4) != Some(true) {
-                return Err(Error::new(state::PRIVILEGE, format!("must be owner of consumer \"{name}\"")).into());
-            }
-            let types = row.datum(2).map(|datum| {
-                // SAFETY: the column is text[] without NULLs.
-                unsafe { crate::pg::datum::array_elements(datum, pg_sys::TEXTOID) }
-                    .into_iter()
-                    .flatten()
-                    .map(|element| unsafe { datum::text_of(element) }.to_owned())
-                    .collect()
-            });
-            Ok(Consumer {
-                stream: row.text(1),
-                types,
-                position: row.clock(3)?.unwrap_or_default(),
-                skips_reverted: skips_reverted(spi, name)?,
-            })
-        })
-    })
+    );
+ let found = Query::owner(Mode::Write).with_rows(&statement, &[arg::text(name), arg::oid(caller)], ALL_ROWS, |rows| {
+ let Some(row) = rows.first() else { return Ok(None) };
+ if row.bool(4) != Some(true) { return Err(Error::new(state::PRIVILEGE, format!("must be owner of consumer \"{name}\"")).into()); }
+ Ok(Some(Consumer { stream: row.text(1), types: row.texts_without_nulls(2), position: row.clock(3)?.unwrap_or_default(), skips_reverted: skips_reverted(name)?, }))
+ })?;
+ if let Some(consumer) = found { return Ok(consumer); }
+ let names = Query::owner(Mode::Write).rows("SELECT name FROM gundb.consumer_state", &[], |row| row.text(1))?;
+ let error = Error::new(state::UNDEFINED_CONSUMER, format!("consumer \"{name}\" does not exist"));
+ Err(match gundb_core::suggest::similar(name, names.iter().map(String::as_str)) { Some(similar) => error.hint(format!("Did you mean \"{similar}\"?")), None => error.hint("Create it with SELECT gundb.create_consumer('name', 'stream');"), }.into())
 }
 
 /// Returns the consumers of a stream whose types leave out reverts, with their names.
 pub fn consumers_without_reverts(stream: &str) -> Result<Vec<(String, Consumer)>> {
     let statement = "SELECT name, position, pg_catalog.to_json(types)::text FROM gundb.consumer_state
                       WHERE coalesce(stream = $1, true) AND $2 <> ALL (types) ORDER BY name";
-    as_owner(|| {
-        spi::connect(|spi| {
-            let mut found = Vec::new();
-            for row in spi.run(statement, &[arg::text(stream), arg::text(REVERTED)], Mode::Read, 0)?.iter() {
-                let name = row.text(1).unwrap_or_default();
-                let consumer = Consumer {
-                    stream: Some(stream.to_owned()),
-                    types: row.text(3).and_then(|types| serde_json::from_str(&types).ok()),
-                    position: row.clock(2)?.unwrap_or_default(),
-                    skips_reverted: skips_reverted(spi, &name)?,
-                };
-                found.push((name, consumer));
-            }
-            Ok(found)
-        })
-    })
+    Query::owner(Mode::Read).try_rows(statement, &[arg::text(stream), arg::text(REVERTED)], |row| {
+ let name = row.text(1).unwrap_or_default();
+ let consumer = Consumer { stream: Some(stream.to_owned()), types: row.text(3).and_then(|types| serde_json::from_str(&types).ok()), position: row.clock(2)?.unwrap_or_default(), skips_reverted: skips_reverted(&name)?, };
+ Ok((name, consumer)) })
 }
 
 /// Moves a locked consumer.
 pub fn move_consumer(name: &str, position: &Clock) -> Result<()> {
     let position = clock_arg(position)?;
-    as_owner(|| {
-        spi::connect(|spi| {
-            spi.run(
-                "UPDATE gundb.consumer_state SET position = $2, moved = pg_catalog.clock_timestamp() WHERE name = $1",
-                &[arg::text(name), position],
-                Mode::Write,
-                0,
-            )
-            .map(drop)
-        })
-    })
+    let statement = "UPDATE gundb.consumer_state SET position = $2, moved = pg_catalog.clock_timestamp() WHERE name = $1";
+Query::owner(Mode::Write).run(statement, &[arg::text(name), position])
 }
 
 /// Returns the furthest position from which a consumer was moved back.
@@ -155,11 +99,7 @@ fn furthest_note(name: &str) -> String {
 
 /// Drops a locked consumer.
 pub fn drop_consumer(name: &str) -> Result<()> {
-    as_owner(|| {
-        spi::connect(|spi| {
-            spi.run("DELETE FROM gundb.consumer_state WHERE name = $1", &[arg::text(name)], Mode::Write, 0).map(drop)
-        })
-    })?;
+    Query::owner(Mode::Write).run("DELETE FROM gundb.consumer_state WHERE name = $1", &[arg::text(name)])?;
     super::parked::delete_parked_and_watch(name)?;
     super::set_returned_work(name, None)?;
     if Feature::Keys.is_installed() {
@@ -169,13 +109,9 @@ pub fn drop_consumer(name: &str) -> Result<()> {
 }
 
 /// Returns whether a consumer skips reverted events.
-fn skips_reverted(spi: &Spi, name: &str) -> Result<bool> {
-    if !Feature::ConsumerOptions.is_installed() {
-        return Ok(false);
-    }
-    let statement = "SELECT reverted = 'skip' FROM gundb.consumer_option WHERE name = $1";
-    let rows = spi.run(statement, &[arg::text(name)], Mode::Write, 1)?;
-    Ok(rows.first().and_then(|row| row.bool(1)) == Some(true))
+fn skips_reverted( name: &str) -> Result<bool> {
+let statement = "SELECT reverted = 'skip' FROM gundb.consumer_option WHERE name = $1";
+Query::owner(Mode::Write).needs(Feature::ConsumerOptions).is_true(statement, &[arg::text(name)])
 }
 
 /// Sets whether a locked consumer skips reverted events.
@@ -188,18 +124,14 @@ pub fn set_skips_reverted(name: &str, skips: bool) -> Result<()> {
         true => "INSERT INTO gundb.consumer_option (name, reverted) VALUES ($1, 'skip')",
         false => "DELETE FROM gundb.consumer_option WHERE name = $1",
     };
-    as_owner(|| spi::connect(|spi| spi.run(statement, &[arg::text(name)], Mode::Write, 0).map(drop)))
+    Query::owner(Mode::Write).run(statement, &[arg::text(name)])
 }
 
 /// Returns whether a locked consumer has skipped an event, also in the running call.
 pub fn has_skipped(consumer: &str, stream: &str, id: &Uuid) -> Result<bool> {
     let args = [arg::text(consumer), arg::text(stream), arg::uuid(id.as_bytes())];
-    as_owner(|| {
-        spi::connect(|spi| {
-            let statement = "SELECT FROM gundb.consumer_skipped WHERE consumer = $1 AND stream = $2 AND id = $3";
-            Ok(!spi.run(statement, &args, Mode::Write, 1)?.is_empty())
-        })
-    })
+    let statement = "SELECT FROM gundb.consumer_skipped WHERE consumer = $1 AND stream = $2 AND id = $3";
+            Query::owner(Mode::Write).exists(statement, &args)
 }
 
 /// Records events that a consumer skipped, each with its stream.
@@ -228,15 +160,11 @@ fn change_skipped(statement: &str, consumer: &str, events: &BTreeSet<(String, Uu
     }
     let streams = texts(events.iter().map(|(stream, _)| Some(stream.as_str())));
     let ids = uuids(events.iter().map(|(_, id)| id.as_bytes()));
-    as_owner(|| spi::connect(|spi| spi.run(statement, &[arg::text(consumer), streams, ids], Mode::Write, 0).map(drop)))
+    Query::owner(Mode::Write).run(statement, &[arg::text(consumer), streams, ids])
 }
 
 /// Deletes all records of events that a consumer skipped.
 pub fn delete_all_skipped(consumer: &str) -> Result<()> {
-    as_owner(|| {
-        spi::connect(|spi| {
-            let statement = "DELETE FROM gundb.consumer_skipped WHERE consumer = $1";
-            spi.run(statement, &[arg::text(consumer)], Mode::Write, 0).map(drop)
-        })
-    })
+    let statement = "DELETE FROM gundb.consumer_skipped WHERE consumer = $1";
+            Query::owner(Mode::Write).run(statement, &[arg::text(consumer)])
 }

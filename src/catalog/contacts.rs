@@ -1,10 +1,10 @@
 //! Lasting records of peers: their last signs of life (`gundb.contact`), and the intervals within which the next ones
 //! are expected (`gundb.expected_contact`).
 
-use super::private::{ask, change};
+use crate::catalog::query::{Query};
 use crate::catalog::{Feature, has_function};
 use crate::error::Result;
-use crate::pg::spi::{self, Mode, Row, arg, as_owner};
+use crate::pg::spi::{Mode, Row, arg};
 use gundb_core::sync::message::Hello;
 
 /// Returns false for an extension before 0.5.0, whose queries know only the table.
@@ -49,7 +49,7 @@ pub(super) fn keep_contact(name: &str, role: &str) -> Result<()> {
                          ON CONFLICT (name, role) DO UPDATE SET site = excluded.site, site_name = excluded.site_name,
                             software = excluded.software, last_contact = excluded.last_contact";
     let args = [arg::text(name), arg::text(role)];
-    as_owner(|| spi::connect(|spi| spi.run(statement, &args, Mode::Latest, 0).map(drop)))
+    Query::owner(Mode::Latest).run(statement, &args)
 }
 
 /// Records the hello that a courier has brought. Returns the peer's last sign of life, in milliseconds since 1970: the
@@ -66,38 +66,34 @@ pub fn note_carried_hello(peer: &str, hello: &Hello, now_ms: u64) -> Result<Opti
                       WHERE c.hello_ms IS DISTINCT FROM $6";
     let [name, site_name, software] = [peer, &hello.name, &hello.software].map(arg::text);
     let [written, said] = [written_ms, hello.now_ms].map(|ms| arg::int8(ms.cast_signed()));
-    change(statement, &[name, arg::uuid(hello.site.0.as_bytes()), site_name, software, written, said])?;
+    Query::owner(Mode::Write).run(statement, &[name, arg::site(hello.site), site_name, software, written, said])?;
     let statement =
         "SELECT (date_part('epoch', last_contact) * 1000)::bigint FROM gundb.contact WHERE name = $1 AND role = ''";
-    ask(|spi| Ok(spi.run(statement, &[arg::text(peer)], Mode::Read, 1)?.first().and_then(|row| millis(&row, 1))))
+    Query::owner(Mode::Read).as_of_now().value(statement, &[arg::text(peer)], millis)
 }
 
 /// Deletes the records of the sites that have connected to this one, since a copy of a site does not wait for them.
 pub fn delete_inbound_contacts() -> Result<()> {
-    if Feature::Contacts.is_installed() {
-        change("DELETE FROM gundb.contact WHERE role <> ''", &[]).map(drop)
-    } else {
-        Ok(())
-    }
+Query::owner(Mode::Write).needs(Feature::Contacts).run("DELETE FROM gundb.contact WHERE role <> ''", &[])
 }
 
 /// Sets the interval within which a sign of life is expected of a site.
 pub fn set_expected_contact(name: &str, within_ms: u64) -> Result<()> {
     let statement = "INSERT INTO gundb.expected_contact (name, within) VALUES ($1, justify_hours($2 * interval '1 ms'))
                          ON CONFLICT (name) DO UPDATE SET within = excluded.within";
-    change(statement, &[arg::text(name), arg::int8(within_ms.cast_signed())]).map(drop)
+    Query::owner(Mode::Write).run(statement, &[arg::text(name), arg::int8(within_ms.cast_signed())])
 }
 
 /// Restores the default interval of a site. Returns whether it had another.
 pub fn delete_expected_contact(name: &str) -> Result<bool> {
-    Ok(Feature::Contacts.is_installed()
-        && change("DELETE FROM gundb.expected_contact WHERE name = $1", &[arg::text(name)])? > 0)
+let statement = "DELETE FROM gundb.expected_contact WHERE name = $1";
+Ok(Query::owner(Mode::Write).needs(Feature::Contacts).count(statement, &[arg::text(name)])? > 0)
 }
 
 /// Returns whether a code was made for this name.
 pub fn is_invited(name: &str) -> Result<bool> {
     let statement = "SELECT FROM gundb.invitation WHERE name = $1";
-    ask(|spi| Ok(!spi.run(statement, &[arg::text(name)], Mode::Read, 1)?.is_empty()))
+    Query::owner(Mode::Read).as_of_now().exists(statement, &[arg::text(name)])
 }
 
 /// An open session with a peer.
@@ -122,7 +118,7 @@ pub fn open_sessions() -> Result<Vec<OpenSession>> {
     let session = |row: Row| {
         Some(OpenSession { dialled: row.text(1), silence_ms: millis(&row, 2)?, expected_ms: millis(&row, 3) })
     };
-    ask(|spi| Ok(spi.run(statement, &[], Mode::Read, 0)?.iter().filter_map(session).collect()))
+    Query::owner(Mode::Read).as_of_now().filter_map(statement, &[], session)
 }
 
 /// Ends the connections of peers and of `gundb run` once this database has no other client. They never leave by
@@ -138,13 +134,13 @@ pub fn terminate_last_callers() -> Result<()> {
                           AND (a.query = '' OR a.query ~ 'gundb[.]|pg_try_advisory_lock') AS is_caller
               FROM pg_stat_activity a WHERE a.datname = current_database() AND a.backend_type = 'client backend')
         SELECT pg_terminate_backend(pid) FROM client WHERE (SELECT bool_and(is_caller) FROM client)";
-    change(statement, &[arg::int8(gundb_transport::postgres::local_database::LOCK)]).map(drop)
+    Query::owner(Mode::Write).run(statement, &[arg::int8(gundb_transport::postgres::local_database::LOCK)])
 }
 
 /// Returns the shortest interval that was set for any site.
 pub fn shortest_expected_ms() -> Result<Option<u64>> {
     let statement = "SELECT (date_part('epoch', min(within)) * 1000)::bigint FROM gundb.expected_contact";
-    ask(|spi| Ok(spi.run(statement, &[], Mode::Read, 1)?.first().and_then(|row| millis(&row, 1))))
+    Query::owner(Mode::Read).as_of_now().value(statement, &[], millis)
 }
 
 fn millis(row: &Row, column: usize) -> Option<u64> {

@@ -3,23 +3,27 @@
 //! Must hold: notes are read and removed through the snapshot by which their events are read. A note that it does not
 //! show stays.
 
+use crate::catalog::query::{Query};
 use crate::catalog::argument::{hlcs, texts};
 use crate::catalog::table_label;
 use crate::catalog::{Feature, PartId};
 use crate::error::Result;
-use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner, as_table_owner};
+use crate::pg::spi::{Arg, Mode, Row, arg};
 use gundb_core::Hlc;
 use gundb_core::StreamId;
 use gundb_core::tracked::{ACT, CLASH, DELETED, INSERTED, Loss, MOVED, UPDATED};
 use pgrx::pg_sys::{self, Oid};
 use std::collections::{BTreeMap, BTreeSet};
 
+const READ: Query = Query::owner(Mode::Read).needs(Feature::ContestedKeys);
+const LATEST: Query = Query::owner(Mode::Latest).needs(Feature::ContestedKeys);
+
 pub fn note_contested(relation: Oid, stream: StreamId, keys: &[String]) -> Result<()> {
     if keys.is_empty() {
         return Ok(());
     }
-    let args = [arg::oid(relation), arg::uuid(stream.0.as_bytes()), texts_of(keys)];
-    write("INSERT INTO gundb.contested SELECT $1, $2, unnest($3)", &args)
+    let args = [arg::oid(relation), arg::stream(stream), texts_of(keys)];
+    LATEST.run("INSERT INTO gundb.contested SELECT $1, $2, unnest($3)", &args)
 }
 
 /// Like [`note_contested`]. Of two events that are in conflict, the later one is not before `since`.
@@ -27,8 +31,8 @@ pub fn note_contested_since(relation: Oid, stream: StreamId, keys: &[String], si
     let (Some(since), true) = (since, Feature::ContestedSince.is_installed()) else {
         return note_contested(relation, stream, keys);
     };
-    let args = [arg::oid(relation), arg::uuid(stream.0.as_bytes()), texts_of(keys), super::hlc_arg(since)?];
-    write("INSERT INTO gundb.contested SELECT $1, $2, unnest($3), $4", &args)
+    let args = [arg::oid(relation), arg::stream(stream), texts_of(keys), super::hlc_arg(since)?];
+    LATEST.run("INSERT INTO gundb.contested SELECT $1, $2, unnest($3), $4", &args)
 }
 
 /// Returns the least stamp in the notes of a tracked table's key: [`Hlc::MAX`] without a note, and None if any of its
@@ -42,24 +46,24 @@ pub fn contested_since(table: Oid, key: &str) -> Result<Option<Hlc>> {
          UNION ALL SELECT NULL FROM gundb.table_late WHERE relation = $1 AND key = $2
          UNION ALL SELECT NULL WHERE NOT EXISTS (SELECT FROM gundb.contested_search WHERE relation = $1 AND is_done)
          ORDER BY 1 NULLS FIRST LIMIT 1";
-    Ok(read(statement, &[arg::oid(table), arg::text(key)], |row| Some(row.hlc(1)))?.pop().unwrap_or(Some(Hlc::MAX)))
+    Ok(READ.rows(statement, &[arg::oid(table), arg::text(key)], |row| Some(row.hlc(1)))?.pop().unwrap_or(Some(Hlc::MAX)))
 }
 
 /// Returns whether the search of a relation is done; None if it has not begun. `view` is 0 for a tracked table.
 pub fn search_of(relation: Oid, view: i32) -> Result<Option<bool>> {
     let statement = "SELECT bool_or(is_done) FROM gundb.contested_search WHERE relation = $1 AND view = $2";
-    Ok(read(statement, &[arg::oid(relation), int4(view)], |row| row.bool(1))?.pop())
+    Ok(READ.filter_map(statement, &[arg::oid(relation), arg::int4(view)], |row| row.bool(1))?.pop())
 }
 
 pub fn begin_search(relation: Oid, view: i32) -> Result<()> {
-    write("DELETE FROM gundb.contested_search WHERE relation = $1", &[arg::oid(relation)])?;
-    write("INSERT INTO gundb.contested_search VALUES ($1, $2, false)", &[arg::oid(relation), int4(view)])
+    LATEST.run("DELETE FROM gundb.contested_search WHERE relation = $1", &[arg::oid(relation)])?;
+    LATEST.run("INSERT INTO gundb.contested_search VALUES ($1, $2, false)", &[arg::oid(relation), arg::int4(view)])
 }
 
 /// Does nothing if the notes were cleared since the search began.
 pub fn end_search(relation: Oid, view: i32) -> Result<()> {
     let statement = "UPDATE gundb.contested_search SET is_done = true WHERE relation = $1 AND view = $2";
-    write(statement, &[arg::oid(relation), int4(view)])
+    LATEST.run(statement, &[arg::oid(relation), arg::int4(view)])
 }
 
 /// Records that a tracked table needs no search, since all of its contested keys are noted.
@@ -69,7 +73,7 @@ pub fn skip_search(table: Oid) -> Result<()> {
 
 /// Returns true if events wait to be merged into a view.
 pub fn has_deferred(view: i32) -> Result<bool> {
-    Ok(!read("SELECT FROM gundb.view_late WHERE view = $1 LIMIT 1", &[int4(view)], |_| Some(()))?.is_empty())
+    Ok(READ.count("SELECT FROM gundb.view_late WHERE view = $1 LIMIT 1", &[arg::int4(view)])? > 0)
 }
 
 /// Returns the only keys that can have conflicts; None if any can. Events that wait to be merged are not noted yet.
@@ -78,7 +82,7 @@ pub fn contested_keys(part: PartId, view: i32) -> Result<Option<Vec<String>>> {
         return Ok(None);
     }
     let statement = format!("SELECT DISTINCT key FROM ({NOTED}) n WHERE coalesce(stream = $2, true) ORDER BY 1");
-    read(&statement, &[arg::oid(part.table), part.scope_arg()], |row| row.text(1)).map(Some)
+    READ.rows(&statement, &[arg::oid(part.table), part.scope_arg()], |row| row.text(1)).map(Some)
 }
 
 const NOTED: &str = "SELECT key, stream FROM gundb.contested WHERE relation = $1
@@ -87,13 +91,13 @@ const NOTED: &str = "SELECT key, stream FROM gundb.contested WHERE relation = $1
 /// Returns the only streams in which a table can have conflicts; None if any can.
 pub fn contested_streams(table: Oid) -> Result<Option<Vec<StreamId>>> {
     let statement = format!("SELECT DISTINCT stream FROM ({NOTED}) n");
-    let streams = || read(&statement, &[arg::oid(table)], |row| Some(StreamId(uuid::Uuid::from_bytes(row.uuid(1)?))));
+    let streams = || READ.rows(&statement, &[arg::oid(table)], |row| row.stream(1));
     (search_of(table, 0)? == Some(true)).then(streams).transpose()
 }
 
 /// Removes the notes of a stream that is dropped.
 pub fn delete_contested_in(stream: StreamId) -> Result<()> {
-    write("DELETE FROM gundb.contested WHERE stream = $1", &[arg::uuid(stream.0.as_bytes())])
+    LATEST.run("DELETE FROM gundb.contested WHERE stream = $1", &[arg::stream(stream)])
 }
 
 /// Returns the keys of a tracked table that may have an open clash, first those that a clash has deleted. None if that
@@ -110,9 +114,7 @@ pub fn clashed_keys(part: PartId, history: Oid, bytes_max: i64) -> Result<Option
           GROUP BY key ORDER BY bool_or(type = '{DELETED}') DESC",
         table_label(history)?
     );
-    let keys =
-        |spi: &spi::Spi| Ok(spi.run(&statement, &args, Mode::Read, 0)?.iter().filter_map(|row| row.text(1)).collect());
-    as_table_owner(history, || spi::connect(keys)).map(Some)
+    Query::table_owner(history, Mode::Read).rows(&statement, &args, |row| row.text(1)).map(Some)
 }
 
 /// Returns the keys of a tracked table that may have an open clash or overlap.
@@ -121,17 +123,13 @@ pub fn disputed_keys(part: PartId, history: Oid) -> Result<Vec<String>> {
         return Ok(keys);
     }
     let statement = format!("SELECT key FROM ONLY {} GROUP BY key HAVING {}", table_label(history)?, is_disputable());
-    let keys =
-        |spi: &spi::Spi| Ok(spi.run(&statement, &[], Mode::Read, 0)?.iter().filter_map(|row| row.text(1)).collect());
-    as_table_owner(history, || spi::connect(keys))
+    Query::table_owner(history, Mode::Read).filter_map(&statement, &[], |row| row.text(1))
 }
 
 /// Returns false if a key has no events that can belong to a clash, an overlap or a loss, other than counters.
 pub fn may_be_disputed(history: Oid, key: &str) -> Result<bool> {
     let statement = format!("SELECT FROM ONLY {} WHERE key = $1 HAVING {}", table_label(history)?, is_disputable());
-    as_table_owner(history, || {
-        spi::connect(|spi| Ok(!spi.run(&statement, &[arg::text(key)], Mode::Read, 1)?.is_empty()))
-    })
+    Query::table_owner(history, Mode::Read).exists(&statement, &[arg::text(key)])
 }
 
 fn is_disputable() -> String {
@@ -147,16 +145,11 @@ pub fn keys_with_repeated_ids(history: Oid) -> Result<Vec<String>> {
     let statement = format!(
         "SELECT DISTINCT key FROM ONLY {label} WHERE id IN (SELECT id FROM ONLY {label} GROUP BY id HAVING count(*) > 1)"
     );
-    let keys =
-        |spi: &spi::Spi| Ok(spi.run(&statement, &[], Mode::Read, 0)?.iter().filter_map(|row| row.text(1)).collect());
-    as_table_owner(history, || spi::connect(keys))
+    Query::table_owner(history, Mode::Read).filter_map(&statement, &[], |row| row.text(1))
 }
 
 fn bytes_of(table: Oid) -> Result<i64> {
-    spi::connect(|spi| {
-        let rows = spi.run("SELECT pg_relation_size($1)", &[arg::oid(table)], Mode::Read, 1)?;
-        Ok(rows.first().and_then(|row| row.int8(1)).unwrap_or(0))
-    })
+    Ok(Query::caller(Mode::Read).value("SELECT pg_relation_size($1)", &[arg::oid(table)], Row::int8)?.unwrap_or(0))
 }
 
 /// Returns the next noted keys, or only those that wait to be counted.
@@ -167,7 +160,7 @@ pub fn noted_after(part: PartId, after: Option<&str>, only_uncounted: bool, keys
             AND key >= coalesce($2, '') AND key IS DISTINCT FROM $2 AND {} ORDER BY key LIMIT $3",
         if only_uncounted { "lost IS NULL" } else { "true" }
     );
-    read(&statement, &[arg::oid(part.table), arg::text_or_null(after), arg::int8(keys_max), part.scope_arg()], |row| {
+    READ.rows(&statement, &[arg::oid(part.table), arg::text_or_null(after), arg::int8(keys_max), part.scope_arg()], |row| {
         row.text(1)
     })
 }
@@ -191,9 +184,8 @@ pub fn keys_after(
         least(format!("{greater} next.key"))
     );
     let args = [arg::text_or_null(after), arg::int8(keys_max)];
-    let keys =
-        |spi: &spi::Spi| Ok(spi.run(&statement, &args, Mode::Read, 0)?.iter().filter_map(|row| row.text(1)).collect());
-    as_table_owner(table, || spi::connect(keys))
+    // The recursion ends with a NULL.
+Query::table_owner(table, Mode::Read).filter_map(&statement, &args, |row| row.text(1))
 }
 
 /// The result of a review for a key that stays contested.
@@ -232,11 +224,11 @@ pub fn review_keys(
             KeyNote { since: row.hlc(3), lost: row.int8(4), overlapping, is_given_twice, losses },
         ))
     };
-    let mut notes = read(&statement, &[arg::oid(relation), texts_of(keys), arg::uuid(stream.0.as_bytes())], note)?;
+    let mut notes = READ.rows(&statement, &[arg::oid(relation), texts_of(keys), arg::stream(stream)], note)?;
     notes.retain(|(key, _, note)| has_results && contested.get(key) != Some(note) || contested.remove(key).is_none());
     if !notes.is_empty() {
         let places = texts(notes.iter().map(|(_, place, _)| Some(place.as_str())));
-        write("DELETE FROM gundb.contested WHERE ctid = ANY ($1::tid[])", &[places])?;
+        LATEST.run("DELETE FROM gundb.contested WHERE ctid = ANY ($1::tid[])", &[places])?;
     }
     if !has_results {
         return note_contested(relation, stream, &Vec::from_iter(contested.into_keys()));
@@ -244,7 +236,7 @@ pub fn review_keys(
     contested.into_iter().try_for_each(|(key, note)| {
         let args = [
             arg::oid(relation),
-            arg::uuid(stream.0.as_bytes()),
+            arg::stream(stream),
             arg::text(&key),
             hlcs([note.since].into_iter())?,
             arg::of(pg_sys::INT8OID, note.lost.map(Into::into)),
@@ -253,7 +245,7 @@ pub fn review_keys(
             texts_of(&Vec::from_iter(note.losses.iter().filter_map(|loss| serde_json::to_string(loss).ok()))),
         ];
         let losses = if has_losses { ", $8" } else { "" };
-        write(&format!("INSERT INTO gundb.contested VALUES ($1, $2, $3, $4[1], $5, $6, $7{losses})"), &args)
+        LATEST.run(&format!("INSERT INTO gundb.contested VALUES ($1, $2, $3, $4[1], $5, $6, $7{losses})"), &args)
     })
 }
 
@@ -264,7 +256,7 @@ pub fn uncount(table: Oid, stream: StreamId, keys: &[String]) -> Result<()> {
     }
     let statement = "UPDATE gundb.contested SET (lost, overlapping, is_given_twice) = (NULL, NULL, NULL)
                       WHERE relation = $1 AND key = ANY ($2)";
-    write(statement, &[arg::oid(table), texts_of(keys)])?;
+    LATEST.run(statement, &[arg::oid(table), texts_of(keys)])?;
     // A review may be replacing those notes.
     note_contested_since(table, stream, keys, Some(Hlc::MAX))
 }
@@ -272,7 +264,7 @@ pub fn uncount(table: Oid, stream: StreamId, keys: &[String]) -> Result<()> {
 /// Returns those of these tables that have notes without counts.
 pub fn uncounted_among(tables: impl Iterator<Item = Oid>) -> Result<Vec<Oid>> {
     let statement = "SELECT t FROM unnest($1) t, LATERAL (SELECT FROM gundb.contested WHERE relation = t AND lost IS NULL LIMIT 1) c";
-    read(statement, &[arg::array(pg_sys::OIDOID, tables.map(|table| Some(table.into())))], |row| row.oid(1))
+    READ.rows(statement, &[arg::array(pg_sys::OIDOID, tables.map(|table| Some(table.into())))], |row| row.oid(1))
 }
 
 /// The counts in the notes of a tracked table.
@@ -294,7 +286,7 @@ pub fn conflict_counts() -> Result<Vec<ConflictCounts>> {
                count(DISTINCT c.key) FILTER (WHERE c.is_given_twice), count(DISTINCT c.key) FILTER (WHERE c.lost IS NULL),
                ARRAY(SELECT DISTINCT unnest(o.overlapping) FROM gundb.contested o WHERE o.relation = c.relation ORDER BY 1)
           FROM gundb.contested c GROUP BY 1 ORDER BY 1";
-    read(statement, &[], |row| {
+    READ.rows(statement, &[], |row| {
         Some(ConflictCounts {
             table: row.oid(1)?,
             lost: row.int8(2)?,
@@ -308,12 +300,12 @@ pub fn conflict_counts() -> Result<Vec<ConflictCounts>> {
 
 /// Returns the relations whose search is done.
 pub fn searched_relations() -> Result<Vec<Oid>> {
-    read("SELECT relation FROM gundb.contested_search WHERE is_done", &[], |row| row.oid(1))
+    READ.rows("SELECT relation FROM gundb.contested_search WHERE is_done", &[], |row| row.oid(1))
 }
 
 /// Makes the next review search a table again. Its notes stay meanwhile.
 pub fn search_again(table: Oid) -> Result<()> {
-    write("DELETE FROM gundb.contested_search WHERE relation = $1", &[arg::oid(table)])
+    LATEST.run("DELETE FROM gundb.contested_search WHERE relation = $1", &[arg::oid(table)])
 }
 
 /// Makes the worker count the conflicts of all noted keys of a table again.
@@ -323,58 +315,39 @@ pub fn count_again(table: Oid) -> Result<()> {
         "INSERT INTO gundb.contested SELECT relation, stream, key, since FROM gundb.contested
           WHERE relation = $1 AND overlapping {losses} <> '{{}}'"
     );
-    write(&statement, &[arg::oid(table)])
+    LATEST.run(&statement, &[arg::oid(table)])
 }
 
 /// Removes the notes of a key that has no events any more.
 pub fn delete_contested(stream: StreamId, key: &str) -> Result<()> {
-    write(
-        "DELETE FROM gundb.contested WHERE stream = $1 AND key = $2",
-        &[arg::uuid(stream.0.as_bytes()), arg::text(key)],
-    )
+    LATEST.run("DELETE FROM gundb.contested WHERE stream = $1 AND key = $2",
+        &[arg::stream(stream), arg::text(key)])
 }
 
 /// Removes all notes of a relation, or of all relations.
 pub fn clear_contested(relation: Option<Oid>) -> Result<()> {
     // In this order no search stays whose notes are gone.
     ["contested", "contested_search"].iter().try_for_each(|table| {
-        write(
-            &format!("DELETE FROM gundb.{table} WHERE relation = coalesce($1, relation)"),
-            &[arg::oid_or_null(relation)],
-        )
+        LATEST.run(&format!("DELETE FROM gundb.{table} WHERE relation = coalesce($1, relation)"),
+            &[arg::oid_or_null(relation)])
     })
 }
 
 /// Returns the relations that have notes or a search.
 pub fn contested_relations() -> Result<Vec<Oid>> {
-    read("SELECT relation FROM gundb.contested UNION SELECT relation FROM gundb.contested_search", &[], |row| {
+    READ.rows("SELECT relation FROM gundb.contested UNION SELECT relation FROM gundb.contested_search", &[], |row| {
         row.oid(1)
     })
 }
 
 pub fn count_contested() -> Result<i64> {
-    Ok(read("SELECT count(*) FROM gundb.contested", &[], |row| row.int8(1))?.pop().unwrap_or(0))
+    Ok(READ.rows("SELECT count(*) FROM gundb.contested", &[], |row| row.int8(1))?.pop().unwrap_or(0))
 }
 
-fn int4(number: i32) -> Arg {
-    arg::of(pg_sys::INT4OID, Some(number.into()))
-}
 
 fn texts_of(keys: &[String]) -> Arg {
     texts(keys.iter().map(|key| Some(key.as_str())))
 }
 
-fn read<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
-    run(Mode::Read, statement, args, of_row)
-}
 
-fn write(statement: &str, args: &[Arg]) -> Result<()> {
-    run(Mode::Latest, statement, args, |_| Some(())).map(drop)
-}
 
-fn run<T>(mode: Mode, statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
-    if !Feature::ContestedKeys.is_installed() {
-        return Ok(Vec::new());
-    }
-    as_owner(|| spi::connect(|spi| Ok(spi.run(statement, args, mode, 0)?.iter().filter_map(of_row).collect())))
-}

@@ -2,7 +2,7 @@
 //!
 //! Unsafe: a lookup without a statement.
 
-use super::retention::{holes, read, write};
+use super::retention::{RETENTION_LATEST, RETENTION_READ, holes};
 use crate::catalog::{Feature, StreamTable, lookup, scoped_in, streams, tracked_at};
 use crate::error::{Result, internal};
 use crate::pg::datum::bytes_of;
@@ -55,7 +55,7 @@ pub fn cut(stream: StreamId, purpose: CutFor) -> Result<Option<Cut>> {
 }
 
 pub fn streams_with_cuts() -> Result<BTreeSet<StreamId>> {
-    let streams = read("SELECT stream FROM gundb.stream_cut", &[], |row| row.uuid(1))?;
+    let streams = RETENTION_READ.rows("SELECT stream FROM gundb.stream_cut", &[], |row| row.uuid(1))?;
     Ok(streams.into_iter().map(|id| StreamId(uuid::Uuid::from_bytes(id))).collect())
 }
 
@@ -64,8 +64,8 @@ pub fn set_cut(stream: StreamId, purpose: CutFor, cut: Option<&Cut>) -> Result<(
     let upsert =
         "INSERT INTO gundb.stream_cut VALUES ($1, $2, $3) ON CONFLICT (stream, purpose) DO UPDATE SET cut = $3";
     match cut {
-        Some(cut) => write(upsert, &[stream, purpose, arg::text(&cut.text())]),
-        None => write("DELETE FROM gundb.stream_cut WHERE (stream, purpose) = ($1, $2)", &[stream, purpose]),
+        Some(cut) => RETENTION_LATEST.run(upsert, &[stream, purpose, arg::text(&cut.text())]),
+        None => RETENTION_LATEST.run("DELETE FROM gundb.stream_cut WHERE (stream, purpose) = ($1, $2)", &[stream, purpose]),
     }
 }
 
@@ -97,7 +97,7 @@ pub fn awaiting_cuts() -> Result<Vec<(StreamTable, Hole)>> {
 pub fn cut_definitions(stream: StreamId) -> Result<Vec<String>> {
     let statement =
         format!("SELECT d.data::text FROM gundb.definition d WHERE d.key = $1 AND {}", super::names_trusted("d.site"));
-    read(&statement, &[arg::text(&gundb_core::retention::Cuts::key(stream))], |row| row.text(1))
+    RETENTION_READ.rows(&statement, &[arg::text(&gundb_core::retention::Cuts::key(stream))], |row| row.text(1))
 }
 
 /// Returns true for the history of a table, and for a scope, which a device may have begun as a plain stream.
@@ -110,5 +110,5 @@ pub fn staged_declarations() -> Result<Vec<String>> {
     let statement = r#"
         SELECT jsonb_path_query(s.document, p) #>> '{}'
           FROM gundb.staged s, unnest(ARRAY['$.declares[*]', '$.events[*] ? (@.type == "StreamDeclared").key']::jsonpath[]) p"#;
-    read(statement, &[], |row| row.text(1))
+    RETENTION_READ.rows(statement, &[], |row| row.text(1))
 }

@@ -1,7 +1,8 @@
 //! Refusals for lack of rights, each with the statement that gives the right.
 
+use crate::catalog::query::{Query};
 use crate::error::{Error, Failure, Result, state};
-use crate::pg::spi::{self, Arg, Mode, arg};
+use crate::pg::spi::{Arg, Mode, arg, Row};
 use pgrx::pg_sys::Oid;
 
 /// Returns the error for a caller who lacks a privilege for `what`. `grant` is, for example, `UPDATE ON orders`.
@@ -33,6 +34,6 @@ fn lacks_privilege(what: &str, grant: &str, object: Arg) -> Result<Failure> {
 
 /// Returns an error whose hint is the result of a query.
 fn refusal(message: String, hint: &str, object: Arg) -> Result<Failure> {
-    let hint = spi::connect(|spi| Ok(spi.run(hint, &[object], Mode::Read, 1)?.first().and_then(|row| row.text(1))))?;
+    let hint = Query::caller(Mode::Read).value(hint, &[object], Row::text)?;
     Ok(Error::new(state::PRIVILEGE, message).hint(hint.unwrap_or_default()).into())
 }

@@ -2,10 +2,11 @@
 //!
 //! Must hold: a baseline is added with the first block that needs it, under the lock on blocks, and never changes.
 
+use crate::catalog::query::{Query};
 use crate::catalog::extension;
 use crate::error::{Failure, Result, internal};
 use crate::pg::datum;
-use crate::pg::spi::{self, Mode, Row, arg};
+use crate::pg::spi::{Mode, Row, arg};
 use gundb_core::Clock;
 use gundb_core::epochs::Baselines;
 
@@ -32,9 +33,7 @@ impl Baselines for BaselineTable {
 
     fn add(&mut self, id: u64, clock: &Clock) -> Result<()> {
         let args = [arg::int8(id as i64), arg::of(extension()?.clock_type, Some(datum::varlena(&clock.encode())))];
-        spi::connect(|spi| {
-            spi.run("INSERT INTO gundb.epoch_baseline VALUES ($1, $2)", &args, Mode::Latest, 0).map(drop)
-        })
+        Query::caller(Mode::Latest).run("INSERT INTO gundb.epoch_baseline VALUES ($1, $2)", &args)
     }
 }
 
@@ -44,5 +43,5 @@ fn select(statement: &str, id: u64, mode: Mode) -> Result<Vec<(u64, Clock)>> {
         let found = row.int8(1).map(|id| id as u64).zip(row.clock(2)?);
         found.ok_or_else(|| internal("gundb.epoch_baseline holds a damaged row"))
     };
-    spi::connect(|spi| spi.run(statement, &[arg::int8(id as i64)], mode, 0)?.iter().map(baseline).collect())
+    Query::caller(mode).try_rows(statement, &[arg::int8(id as i64)], baseline)
 }

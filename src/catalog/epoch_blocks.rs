@@ -2,13 +2,14 @@
 //!
 //! Must hold: an epoch to which a row of `gundb.epoch` adds is kept.
 
+use crate::catalog::query::{Query, ALL_ROWS};
 use crate::catalog::argument::{hlcs, int8s, uuids};
 use crate::catalog::epoch_baselines::BaselineTable;
 use crate::catalog::epochs::{base_clock, epoch, incomplete, run_of};
 use crate::catalog::{Feature, extension, hlc_arg};
 use crate::error::{Result, internal};
 use crate::pg::datum;
-use crate::pg::spi::{self, Arg, Mode, Row, Spi, arg, as_owner};
+use crate::pg::spi::{self, Arg, Mode, Row, Spi, arg, Rows};
 use gundb_core::epochs::{EpochBlock, StoredEpoch, pack, repack};
 use gundb_core::{Clock, DecodeError, Epoch, EpochRecord, Hlc, Run, SiteId};
 use pgrx::pg_sys;
@@ -32,21 +33,16 @@ pub(super) fn packed_epochs(wanted: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>
     if wanted.is_empty() || !Feature::EpochBlocks.is_installed() {
         return Ok(Vec::new());
     }
-    as_owner(|| spi::connect(|spi| find_in_blocks(spi, wanted)))
-}
-
-fn find_in_blocks(spi: &Spi, wanted: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>> {
-    let rows = spi.run(
-        "SELECT b.number, b.clock, b.since, b.later, b.site, b.run
+    let statement = "SELECT b.number, b.clock, b.since, b.later, b.site, b.run
            FROM (SELECT DISTINCT w.site, w.run, (SELECT n.number FROM gundb.epoch_block n
                                                   WHERE n.site = w.site AND n.run = w.run AND n.number <= w.number
                                                   ORDER BY n.number DESC LIMIT 1) AS number
                    FROM unnest($1, $2, $3) AS w (site, run, number)) AS wanted
-           JOIN gundb.epoch_block b ON b.site = wanted.site AND b.run = wanted.run AND b.number = wanted.number",
-        &epoch_args(wanted),
-        Mode::Read,
-        0,
-    )?;
+           JOIN gundb.epoch_block b ON b.site = wanted.site AND b.run = wanted.run AND b.number = wanted.number";
+ Query::owner(Mode::Read).with_rows(statement, || epoch_args(wanted), ALL_ROWS, |rows| find_in_blocks(rows, wanted)))
+}
+
+fn find_in_blocks(rows: &Rows, wanted: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>> {
     let mut of_run: BTreeMap<(SiteId, Run), BTreeSet<u64>> = BTreeMap::new();
     for Epoch { site, run, number } in wanted {
         of_run.entry((*site, *run)).or_default().insert(*number);
@@ -63,19 +59,11 @@ fn find_in_blocks(spi: &Spi, wanted: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord
 }
 
 /// Returns this site's blocks before and after a stamp.
-pub(super) fn blocks_around(spi: &Spi, stamp: Hlc) -> Result<Vec<EpochBlock>> {
-    if !Feature::EpochBlocks.is_installed() {
-        return Ok(Vec::new());
-    }
-    let rows = spi.run(
-        "(SELECT number, clock, since, later FROM gundb.epoch_block WHERE since < $1 ORDER BY since DESC LIMIT 1)
+pub(super) fn blocks_around( stamp: Hlc) -> Result<Vec<EpochBlock>> {
+let statement = "(SELECT number, clock, since, later FROM gundb.epoch_block WHERE since < $1 ORDER BY since DESC LIMIT 1)
          UNION ALL
-         (SELECT number, clock, since, later FROM gundb.epoch_block WHERE since >= $1 ORDER BY since LIMIT 1)",
-        &[hlc_arg(stamp)?],
-        Mode::Read,
-        0,
-    )?;
-    rows.iter().map(|row| block(row, Mode::Read)).collect()
+         (SELECT number, clock, since, later FROM gundb.epoch_block WHERE since >= $1 ORDER BY since LIMIT 1)";
+ Query::owner(Mode::Read).needs(Feature::EpochBlocks).try_rows(statement, &[hlc_arg(stamp)?], |row| block(row, Mode::Read))
 }
 
 /// Packs some epochs of a run that has at least `rows_min` rows, or else of runs that have ended. Returns false if
@@ -142,7 +130,7 @@ fn pack_ended_runs(spi: &Spi) -> Result<bool> {
 /// block.
 fn pack_run(spi: &Spi, of_run: Epoch, last: i64) -> Result<()> {
     let (site, run, first) =
-        (arg::uuid(of_run.site.0.as_bytes()), arg::int8(of_run.run.number() as i64), of_run.number as i64);
+        (arg::site(of_run.site), arg::int8(of_run.run.number() as i64), of_run.number as i64);
     let base = if Feature::EpochBases.is_installed() { "base" } else { "NULL::pg_catalog.int8" };
     let rows = spi.run(
         "SELECT number, clock, since, later FROM gundb.epoch_block WHERE site = $1 AND run = $2 AND number <= $3
@@ -225,23 +213,16 @@ pub struct OldEpochs {
 /// Returns some epochs of one run that began before a stamp and have not been thinned. There are none while a
 /// transaction is open that began before the stamp, because its events may refer to any of them.
 pub fn old_epochs(before: Hlc) -> Result<Option<OldEpochs>> {
-    if !Feature::EpochThinning.is_installed() {
-        return Ok(None);
-    }
-    spi::connect(|spi| {
-        let rows = spi.run(
-            "SELECT b.number, b.clock, b.since, b.later, b.site, b.run
+    let statement = "SELECT b.number, b.clock, b.since, b.later, b.site, b.run
                FROM (SELECT o.site, o.run, o.number FROM gundb.epoch_block o
                       WHERE o.since < $1 AND o.since IS NOT NULL AND NOT o.thinned ORDER BY o.since LIMIT 1) AS oldest
                JOIN gundb.epoch_block b ON b.site = oldest.site AND b.run = oldest.run AND b.number >= oldest.number
               WHERE b.since < $1 AND NOT b.thinned
                 AND NOT EXISTS (SELECT FROM pg_catalog.pg_prepared_xacts WHERE prepared < $1::timestamptz)
                 AND NOT EXISTS (SELECT FROM pg_catalog.pg_stat_activity WHERE xact_start < $1::timestamptz)
-              ORDER BY b.number LIMIT $2",
-            &[hlc_arg(before)?, arg::int8(THINNED_MAX)],
-            Mode::Latest,
-            0,
-        )?;
+              ORDER BY b.number LIMIT $2";
+ let args = [hlc_arg(before)?, arg::int8(THINNED_MAX)];
+ Query::caller(Mode::Latest).needs(Feature::EpochThinning).with_rows(statement, &args, ALL_ROWS, |rows| {
         let Some(first) = rows.first() else { return Ok(None) };
         let (site, run) = run_of(first, 5)?;
         let mut old = OldEpochs { site, run, blocks: Vec::new(), beginnings: Vec::new() };
@@ -263,27 +244,22 @@ pub fn old_epochs(before: Hlc) -> Result<Option<OldEpochs>> {
 pub fn epochs_to_thin(first: Epoch, last: u64) -> Result<OldEpochs> {
     let Epoch { site, run, number } = first;
     let [of_run, first, last] = [run.number(), number, last].map(|number| arg::int8(number as i64));
-    let args = [arg::uuid(site.0.as_bytes()), of_run, first, last];
+    let args = [arg::site(site), of_run, first, last];
     let in_range = "site = $1 AND run = $2 AND number < $4 AND number >= (
         SELECT coalesce(max(b.number), 0) FROM gundb.epoch_block b WHERE b.site = $1 AND b.run = $2 AND b.number <= $3)";
-    spi::connect(|spi| {
-        let again =
-            format!("UPDATE gundb.epoch_block SET thinned = false WHERE {in_range} AND since IS NOT NULL AND thinned");
-        spi.run(&again, &args, Mode::Latest, 0)?;
-        let all = format!("SELECT number, clock, since, later FROM gundb.epoch_block WHERE {in_range} ORDER BY number");
-        let mut old = OldEpochs { site, run, blocks: Vec::new(), beginnings: Vec::new() };
-        for row in spi.run(&all, &args, Mode::Latest, 0)?.iter().take_while(|row| row.hlc(3).is_none()) {
-            let block = block(row, Mode::Latest)?;
-            old.beginnings.extend(block.beginnings().map_err(damaged)?);
-            old.blocks.push(block);
-        }
-        Ok(old)
-    })
+    let again = format!("UPDATE gundb.epoch_block SET thinned = false WHERE {in_range} AND since IS NOT NULL AND thinned");
+ Query::caller(Mode::Latest).run(&again, &args)?;
+ let all = format!("SELECT number, clock, since, later FROM gundb.epoch_block WHERE {in_range} ORDER BY number");
+ let mut old = OldEpochs { site, run, blocks: Vec::new(), beginnings: Vec::new() };
+ Query::caller(Mode::Latest).with_rows(&all, &args, ALL_ROWS, |rows| {
+ for row in rows.iter().take_while(|row| row.hlc(3).is_none()) { let block = block(row, Mode::Latest)?; old.beginnings.extend(block.beginnings().map_err(damaged)?); old.blocks.push(block); }
+ Ok(()) })?;
+ Ok(old)
 }
 
 /// Replaces old epochs by those to keep, and those to which rows add.
 pub fn thin_epochs(old: &OldEpochs, mut kept: BTreeSet<u64>) -> Result<()> {
-    let run = [arg::uuid(old.site.0.as_bytes()), arg::int8(old.run.number() as i64)];
+    let run = [arg::site(old.site), arg::int8(old.run.number() as i64)];
     spi::connect(|spi| {
         if Feature::EpochBases.is_installed() {
             let bases = spi.run("SELECT base FROM gundb.epoch WHERE site = $1 AND run = $2", &run, Mode::Latest, 0)?;

@@ -6,19 +6,19 @@
 //! Must hold: in every snapshot an epoch is in one of the two tables, and so is its base. Both are read through the
 //! same snapshot.
 
+use crate::catalog::query::{Query};
 use crate::catalog::argument::{hlcs, int8s, uuids};
 use crate::catalog::epoch_blocks::{blocks_around, damaged, packed_epochs};
 use crate::catalog::epoch_table::{self, write_directly};
 use crate::catalog::{Feature, extension, hlc_arg, lookup};
 use crate::error::{Result, internal};
 use crate::pg::datum;
-use crate::pg::spi::{self, Mode, Row, arg, as_owner};
+use crate::pg::spi::{self, Mode, Row, arg};
 use crate::state::epoch_cache;
 use gundb_core::epochs::{EpochBlock, StoredEpoch};
 use gundb_core::{Clock, Epoch, EpochRecord, Hlc, Run, SiteId};
 use pgrx::pg_sys::{self, Datum};
 use std::collections::BTreeSet;
-use uuid::Uuid;
 
 /// Bytes of a row's clock beyond which the next row adds to it instead of repeating it.
 const REPEATED_BYTES_MAX: usize = 700;
@@ -232,12 +232,10 @@ fn rows_of_run(records: &[&EpochRecord]) -> Result<Vec<EpochRow>> {
 /// Returns the last row of a run before an epoch, unless this site has drawn it: such epochs are thinned out.
 fn row_before(epoch: Epoch) -> Result<Option<EpochRow>> {
     let args =
-        [arg::uuid(epoch.site.0.as_bytes()), arg::int8(epoch.run.number() as i64), arg::int8(epoch.number as i64)];
+        [arg::site(epoch.site), arg::int8(epoch.run.number() as i64), arg::int8(epoch.number as i64)];
     let statement =
         "SELECT number FROM gundb.epoch WHERE site = $1 AND run = $2 AND number < $3 ORDER BY number DESC LIMIT 1";
-    let number = as_owner(|| {
-        spi::connect(|spi| Ok(spi.run(statement, &args, Mode::Read, 1)?.first().and_then(|row| row.int8(1))))
-    })?;
+    let number = Query::owner(Mode::Read).value(statement, &args, Row::int8)?;
     let row = number.map(|number| epoch_row(Epoch { number: number as u64, ..epoch })).transpose()?.flatten();
     Ok(row.filter(|row| row.since.is_none()))
 }
@@ -262,7 +260,7 @@ pub fn insert_epochs(rows: &[EpochRow]) -> Result<()> {
         "INSERT INTO gundb.epoch (site, run, number, clock, since{column})
          SELECT unnest($1), unnest($2), unnest($3), unnest($4), unnest($5){value}"
     );
-    as_owner(|| spi::connect(|spi| spi.run(&statement, &args, Mode::Write, 0).map(drop)))
+    Query::owner(Mode::Write).run(&statement, &args)
 }
 
 /// Deletes one of the run's last epochs, if it did not begin before `since`. The caller has the lock on epochs, and a
@@ -272,17 +270,9 @@ pub fn delete_epoch(epoch: Epoch, since: Hlc) -> Result<()> {
         return Ok(());
     }
     let (Epoch { site, run, number }, since) = (epoch, hlc_arg(since)?);
-    as_owner(|| {
-        spi::connect(|spi| {
-            spi.run(
-                "DELETE FROM gundb.epoch WHERE site = $1 AND run = $2 AND number = $3 AND since >= $4",
-                &[arg::uuid(site.0.as_bytes()), arg::int8(run.number() as i64), arg::int8(number as i64), since],
-                Mode::Latest,
-                0,
-            )
-            .map(drop)
-        })
-    })
+    let statement = "DELETE FROM gundb.epoch WHERE site = $1 AND run = $2 AND number = $3 AND since >= $4";
+let args = [arg::site(site), arg::int8(run.number() as i64), arg::int8(number as i64), since];
+Query::owner(Mode::Latest).run(statement, &args)
 }
 
 /// The last of this site's epochs that began before a stamp, and its successor, as far as they are kept.
@@ -295,26 +285,15 @@ pub struct Around {
 /// Returns this site's epochs before and after a stamp in this transaction's snapshot. The stamp's counter must be
 /// zero.
 pub fn epochs_around(stamp: Hlc) -> Result<Around> {
-    as_owner(|| {
-        spi::connect(|spi| {
-            let recent = spi.run(
-                "(SELECT number, since, site, run FROM gundb.epoch WHERE since < $1 ORDER BY since DESC, number DESC LIMIT 1)
+let statement = "(SELECT number, since, site, run FROM gundb.epoch WHERE since < $1 ORDER BY since DESC, number DESC LIMIT 1)
                  UNION ALL
-                 (SELECT number, since, site, run FROM gundb.epoch WHERE since >= $1 ORDER BY since, number LIMIT 1)",
-                &[hlc_arg(stamp)?],
-                Mode::Read,
-                0,
-            )?;
-            let mut around = Around::default();
-            for row in recent.iter() {
-                let Epoch { site, run, number } = epoch(row)?;
-                let clock = epoch_clock(&site, run, number)?.ok_or_else(incomplete)?;
-                around.add(EpochBlock::from(StoredEpoch { number, since: row.hlc(2), clock }), stamp)?;
-            }
-            blocks_around(spi, stamp)?.into_iter().try_for_each(|block| around.add(block, stamp))?;
-            Ok(around)
-        })
-    })
+                 (SELECT number, since, site, run FROM gundb.epoch WHERE since >= $1 ORDER BY since, number LIMIT 1)";
+ let mut around = Around::default();
+ for (Epoch { site, run, number }, since) in Query::owner(Mode::Read).try_rows(statement, &[hlc_arg(stamp)?], |row| Ok((epoch(row)?, row.hlc(2))))? {
+ let clock = epoch_clock(&site, run, number)?.ok_or_else(incomplete)?;
+ around.add(EpochBlock::from(StoredEpoch { number, since, clock }), stamp)?; }
+ blocks_around(stamp)?.into_iter().try_for_each(|block| around.add(block, stamp))?;
+ Ok(around)
 }
 
 impl Around {
@@ -345,7 +324,5 @@ pub(super) fn epoch(row: Row) -> Result<Epoch> {
 
 /// Reads a site and run from two columns.
 pub(super) fn run_of(row: Row, column: usize) -> Result<(SiteId, Run)> {
-    let run = row.int8(column + 1).and_then(|run| Run::new(run as u64));
-    let run = row.uuid(column).map(|site| SiteId(Uuid::from_bytes(site))).zip(run);
-    run.ok_or_else(incomplete)
+row.site(column).zip(row.run(column + 1)).ok_or_else(incomplete)
 }

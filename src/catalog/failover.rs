@@ -1,6 +1,6 @@
 //! The things that a failover or a restore can make count twice.
 
-use crate::catalog::private::ask;
+use crate::catalog::query::{Query};
 use crate::catalog::{Feature, set_trust_note, trust_notes};
 use crate::error::Result;
 use crate::pg::spi::{Mode, Row, arg};
@@ -22,13 +22,9 @@ pub fn failover_risks(own: SiteId) -> Result<Option<Vec<String>>> {
          WHERE EXISTS (SELECT FROM gundb.definition WHERE type = $1 AND data->>'follows' = $2::text)
          UNION ALL
         SELECT 'the work of a consumer can count twice' WHERE EXISTS (SELECT FROM gundb.consumer_state)";
-    ask(|spi| {
-        if spi.run(standby, &[], Mode::Read, 1)?.is_empty() {
-            return Ok(None);
-        }
-        let args = [arg::text(SCHEMA_REPORTED), arg::text(&own.0.to_string())];
-        Ok(Some(spi.run(risks, &args, Mode::Read, 0)?.iter().filter_map(|row| row.text(1)).collect()))
-    })
+    let args = [arg::text(SCHEMA_REPORTED), arg::text(&own.0.to_string())];
+ let query = Query::owner(Mode::Read).as_of_now();
+ query.exists(standby, &[])?.then(|| query.rows(risks, &args, |row| row.text(1))).transpose()
 }
 
 /// A consumer that existed at some time.
@@ -53,7 +49,7 @@ pub fn consumers_before(stamp: Hlc) -> Result<Vec<EarlierConsumer>> {
         })
     };
     let args = [arg::int8(stamp.millis().cast_signed())];
-    ask(|spi| Ok(spi.run(statement, &args, Mode::Read, 0)?.iter().filter_map(consumer).collect()))
+    Query::owner(Mode::Read).as_of_now().rows(statement, &args, consumer)
 }
 
 /// Notes that events written from a stamp on have come back, which may be a consumer's work; or ends that.

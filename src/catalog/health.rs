@@ -1,9 +1,9 @@
 //! The queries behind the health checks. They run as the caller, who needs `pg_monitor`.
 
-use super::private::ask;
+use crate::catalog::query::{Query};
 use crate::catalog::has_function;
 use crate::error::{Result, internal};
-use crate::pg::spi::{self, Mode, Spi, arg};
+use crate::pg::spi::{Mode, arg, Row};
 use gundb_core::SiteId;
 use gundb_core::health::{Check, Facts, Finding, Problem, Status};
 use serde::Deserialize;
@@ -52,7 +52,7 @@ pub fn health_facts(check: Check, gone: &BTreeSet<SiteId>) -> Result<Facts> {
         Check::Consumers => "SELECT coalesce(json_agg(b ORDER BY b.name), '[]') FROM gundb.consumer_backlogs() b",
         _ => return Err(internal(format!("the check {} has no facts", check.name()))),
     };
-    spi::connect(|spi| json_of(spi, &format!("SELECT json_build_object($1, ({query}))::text"), check))
+    json_of(Query::caller(Mode::Read), &format!("SELECT json_build_object($1, ({query}))::text"), check)
 }
 
 /// Runs a check of PostgreSQL itself.
@@ -64,7 +64,7 @@ pub fn server_problems(check: Check) -> Result<Vec<Problem>> {
         subjects: Option<Vec<String>>,
     }
     let statement = "SELECT json_agg(p)::text FROM gundb.server_problems($1) p";
-    let found: Vec<Found> = spi::connect(|spi| json_of(spi, statement, check))?;
+    let found: Vec<Found> = json_of(Query::caller(Mode::Read), statement, check)?;
     let with_subject = |Found { problem, subjects }| subjects.as_deref().into_iter().fold(problem, Problem::about_all);
     Ok(found.into_iter().map(with_subject).collect())
 }
@@ -72,18 +72,16 @@ pub fn server_problems(check: Check) -> Result<Vec<Problem>> {
 /// Runs a check as the extension's owner. Returns None if the installed version lacks it.
 pub fn finding_for_report(check: Check) -> Result<Option<Finding>> {
     if has_function(c"health_finding") {
-        return ask(|spi| json_of(spi, "SELECT gundb.health_finding($1)::text", check));
+        return json_of(Query::owner(Mode::Read).as_of_now(), "SELECT gundb.health_finding($1)::text", check);
     }
     let statement = "SELECT h.status FROM gundb.health_checks() c, gundb.check_health(c) h WHERE c = $1";
-    let status = ask(|spi| {
-        Ok(spi.run(statement, &[arg::text(check.name())], Mode::Read, 1)?.first().and_then(|row| row.text(1)))
-    })?;
+    let status = Query::owner(Mode::Read).as_of_now().value(statement, &[arg::text(check.name())], Row::text)?;
     Ok(status.map(|status| Finding::unclassified(check.name(), Status::named(&status), "", None)))
 }
 
 /// Runs a statement that takes the name of a check, and returns one JSON text.
-fn json_of<T: DeserializeOwned>(spi: &Spi, statement: &str, check: Check) -> Result<T> {
-    let json = spi.run(statement, &[arg::text(check.name())], Mode::Read, 1)?.first().and_then(|row| row.text(1));
+fn json_of<T: DeserializeOwned>(query: Query, statement: &str, check: Check) -> Result<T> {
+    let json = query.value(statement, &[arg::text(check.name())], Row::text)?;
     serde_json::from_str(&json.unwrap_or_default())
         .map_err(|why| internal(format!("invalid result of the check {}: {why}", check.name())))
 }

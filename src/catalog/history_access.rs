@@ -1,8 +1,9 @@
 //! Privileges and row security of the histories of tracked tables, which show every row and column of their tables.
 
+use crate::catalog::query::{Query};
 use crate::catalog::{may_own, table_label};
 use crate::error::Result;
-use crate::pg::spi::{self, Mode, arg, as_owner};
+use crate::pg::spi::{self, Mode, arg, Row};
 use pgrx::pg_sys::Oid;
 
 /// Name of the policy that marks a history whose row security gundb has enabled.
@@ -31,12 +32,8 @@ fn revoke(object: &str, query: &str, key: spi::Arg) -> Result<()> {
         "SELECT string_agg(DISTINCT CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END, ', ')
            FROM ({query}) o (acl, owner), aclexplode(o.acl) a WHERE a.grantee <> o.owner"
     );
-    as_owner(|| {
-        spi::connect(|spi| match spi.run(&statement, &[key], Mode::Latest, 1)?.first().and_then(|row| row.text(1)) {
-            Some(roles) => spi.run_once(&format!("REVOKE ALL ON {object} FROM {roles} CASCADE"), Mode::Write).map(drop),
-            None => Ok(()),
-        })
-    })
+    let Some(roles) = Query::owner(Mode::Latest).value(&statement, &[key], Row::text)? else { return Ok(()) };
+ Query::owner(Mode::Write).run_once(&format!("REVOKE ALL ON {object} FROM {roles} CASCADE"))
 }
 
 /// Hides the events of a table that has row security from everybody whom that restricts, and shows them again when it
@@ -48,20 +45,17 @@ pub fn follow_row_security(history: Oid, table: Oid) -> Result<()> {
                LATERAL (SELECT bool_or(polname = $3), count(*) FROM pg_policy WHERE polrelid = h.oid) p (is_own, count)
          WHERE t.oid = $1 AND h.oid = $2";
     let label = table_label(history)?;
-    as_owner(|| {
-        spi::connect(|spi| {
-            let rows = spi.run(statement, &[arg::oid(table), arg::oid(history), arg::text(POLICY)], Mode::Latest, 1)?;
-            let [hides, shows, is_marked, is_only_policy] =
-                [1, 2, 3, 4].map(|column| rows.first().and_then(|row| row.bool(column)) == Some(true));
+    let flags = |row: Row| Some([1, 2, 3, 4].map(|column| row.bool(column) == Some(true)));
+ let args = [arg::oid(table), arg::oid(history), arg::text(POLICY)];
+ let [hides, shows, is_marked, is_only_policy] = Query::owner(Mode::Latest).first(statement, &args, flags)?.unwrap_or_default();
             let statements = [
                 (hides && !is_marked, format!("CREATE POLICY {POLICY} ON {label} USING (false)")),
                 (hides, format!("ALTER TABLE {label} ENABLE ROW LEVEL SECURITY")),
                 (shows && is_only_policy, format!("DROP POLICY {POLICY} ON {label}")),
                 (shows && is_only_policy, format!("ALTER TABLE {label} DISABLE ROW LEVEL SECURITY")),
             ];
-            let mut due = statements.iter().filter(|(is_due, _)| *is_due);
-            due.try_for_each(|(_, statement)| spi.run_once(statement, Mode::Write).map(drop))
-        })
+            Query::owner(Mode::Write).run_all_once(statements.iter().filter(|(is_due, _)| *is_due).map(|(_, statement)| statement))
+})
     })
 }
 
@@ -72,11 +66,11 @@ pub fn make_room_for_policy(table: Oid, name: &str) -> Result<()> {
         return Ok(());
     }
     let statement = format!("DROP POLICY {POLICY} ON {}", table_label(table)?);
-    spi::connect(|spi| spi.run_once(&statement, Mode::Write).map(drop))
+    Query::caller(Mode::Write).run_once(&statement)
 }
 
 /// Returns true if a history has row security only because its table has. That does not keep it from peers.
 pub fn is_hidden_history(history: Oid) -> Result<bool> {
     let statement = "SELECT FROM pg_policy WHERE polrelid = $1 AND polname = $2";
-    spi::connect(|spi| Ok(!spi.run(statement, &[arg::oid(history), arg::text(POLICY)], Mode::Latest, 1)?.is_empty()))
+    Query::caller(Mode::Latest).exists(statement, &[arg::oid(history), arg::text(POLICY)])
 }

@@ -2,12 +2,12 @@
 //!
 //! Must hold: appenders neither wait for each other here, nor fail at SERIALIZABLE.
 
-use super::private::change;
+use crate::catalog::query::{Query};
 use crate::catalog::{Feature, lookup};
 use crate::error::Result;
 use crate::pg::datum::{text_of, uuid_bytes};
 use crate::pg::scan::{self, Visibility};
-use crate::pg::spi::{self, Mode, arg, as_owner};
+use crate::pg::spi::{Mode, arg};
 use gundb_core::view::ignored::{Ignored, Notes, new_notes};
 use pgrx::pg_sys::{self, Oid};
 use uuid::Uuid;
@@ -17,7 +17,7 @@ const TABLE: &str = "ignored_event";
 /// Returns the relations that have notes. The caller needs `pg_monitor`.
 pub fn ignoring_relations() -> Result<Vec<Oid>> {
     let statement = "SELECT DISTINCT relation::oid FROM gundb.ignored_events()";
-    spi::connect(|spi| Ok(spi.run(statement, &[], Mode::Read, 0)?.iter().filter_map(|row| row.oid(1)).collect()))
+    Query::caller(Mode::Read).rows(statement, &[], |row| row.oid(1))
 }
 
 /// Returns the notes of a relation, without taking predicate locks.
@@ -43,7 +43,7 @@ pub fn note_ignored(relation: Oid, found: &[Ignored], is_reverted: impl FnMut(&U
     }
     let statement = "INSERT INTO gundb.ignored_event (relation, message, id) VALUES ($1, $2, $3)";
     for (message, id) in new_notes(&ignored_notes(relation)?, found, is_reverted)? {
-        change(statement, &[arg::oid(relation), arg::text(&message), arg::uuid(id.as_bytes())])?;
+        Query::owner(Mode::Write).run(statement, &[arg::oid(relation), arg::text(&message), arg::uuid(id.as_bytes())])?;
     }
     Ok(())
 }
@@ -54,5 +54,5 @@ pub fn clear_ignored(relation: Oid) -> Result<()> {
         return Ok(());
     }
     let statement = "DELETE FROM gundb.ignored_event WHERE relation = $1";
-    as_owner(|| spi::connect(|spi| spi.run(statement, &[arg::oid(relation)], Mode::Latest, 0).map(drop)))
+    Query::owner(Mode::Latest).run(statement, &[arg::oid(relation)])
 }

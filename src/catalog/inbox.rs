@@ -1,11 +1,10 @@
 //! The bundle buffer `gundb.inbox`: received bundles that cannot be applied yet.
 
-use crate::error::{Result, internal};
-use crate::pg::datum::{self, to_stored};
-use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner};
+use crate::catalog::query::{Query};
+use crate::error::{Result};
+use crate::pg::datum::{to_stored};
+use crate::pg::spi::{Arg, Mode, Row, arg};
 use gundb_core::{Run, SiteId, TransactionId};
-use pgrx::pg_sys;
-use uuid::Uuid;
 
 /// Identifies a buffered bundle, or all parts of a transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,7 +35,7 @@ impl BufferKey {
     fn args(&self) -> [Arg; 4] {
         [
             arg::text(&self.peer),
-            arg::uuid(self.site.0.as_bytes()),
+            arg::site(self.site),
             arg::int8(self.run.number() as i64),
             arg::int8(to_stored(self.number)),
         ]
@@ -61,41 +60,22 @@ pub fn buffer_bundle(buffered: &BufferedBundle) -> Result<()> {
     let mut args = buffered.under.args().to_vec();
     args.push(part_arg(buffered.part));
     args.push(arg::bool(buffered.is_last));
-    args.push(arg::of(pg_sys::BYTEAOID, Some(datum::varlena(&buffered.bundle))));
-    change(
-        "INSERT INTO gundb.inbox (peer, site, run, number, part, is_last, bundle)
+    args.push(arg::bytea(&buffered.bundle));
+    Query::owner(Mode::Write).run("INSERT INTO gundb.inbox (peer, site, run, number, part, is_last, bundle)
          VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT DO NOTHING",
-        &args,
-    )
+        &args)
 }
 
 /// Returns a buffered bundle.
 pub fn buffered_bundle(under: &BufferKey, part: Option<u64>) -> Result<Option<BufferedBundle>> {
     let mut args = under.args().to_vec();
     args.push(part_arg(part));
-    let buffered = |row: Row| {
-        let (is_last, bundle) = row.bool(1).zip(row.bytes(2)).ok_or_else(damaged)?;
-        Ok(BufferedBundle { under: under.clone(), part, is_last, bundle })
-    };
-    as_owner(|| {
-        spi::with_latest_snapshot(|| {
-            spi::connect(|spi| {
-                let rows = spi.run(
-                    "SELECT is_last, bundle FROM gundb.inbox
-                      WHERE peer = $1 AND site = $2 AND run = $3 AND number = $4 AND part = $5",
-                    &args,
-                    Mode::Read,
-                    0,
-                )?;
-                rows.first().map(buffered).transpose()
-            })
-        })
-    })
+    let buffered = |row: Row| Some(BufferedBundle { under: under.clone(), part, is_last: row.bool(1)?, bundle: row.bytes(2)? });
+ let statement = "SELECT is_last, bundle FROM gundb.inbox
+                      WHERE peer = $1 AND site = $2 AND run = $3 AND number = $4 AND part = $5";
+ Ok(Query::owner(Mode::Read).as_of_now().rows(statement, &args, buffered)?.pop())
 }
 
-fn damaged() -> crate::error::Failure {
-    internal("gundb.inbox holds a damaged row")
-}
 
 /// A buffered bundle or transaction in parts.
 pub struct Kept {
@@ -108,66 +88,39 @@ pub struct Kept {
 
 /// Returns the buffered bundles of a peer, in the order in which they were sent.
 pub fn buffered_bundles(peer: &str) -> Result<Vec<Kept>> {
-    let kept = |row: Row| -> Result<Kept> {
-        let under = BufferKey {
-            peer: peer.to_owned(),
-            site: SiteId(Uuid::from_bytes(row.uuid(1).ok_or_else(damaged)?)),
-            run: row.int8(2).and_then(|run| Run::new(run as u64)).ok_or_else(damaged)?,
-            number: row.int8(3).ok_or_else(damaged)? as u64 ^ (1 << 63),
-        };
-        let first = u64::try_from(row.int8(4).ok_or_else(damaged)?).ok();
-        Ok(Kept { under, first, is_whole: row.bool(5).ok_or_else(damaged)? })
-    };
-    as_owner(|| {
-        spi::with_latest_snapshot(|| {
-            spi::connect(|spi| {
-                let rows = spi.run(
-                    "SELECT site, run, number, min(part),
+let statement = "SELECT site, run, number, min(part),
                             coalesce(min(part) < 0 OR max(part) = count(*) - 1
                                      AND max(part) = min(part) FILTER (WHERE is_last), false)
-                       FROM gundb.inbox WHERE peer = $1 GROUP BY site, run, number ORDER BY site, run, number",
-                    &[arg::text(peer)],
-                    Mode::Read,
-                    0,
-                )?;
-                rows.iter().map(kept).collect()
-            })
-        })
-    })
+                       FROM gundb.inbox WHERE peer = $1 GROUP BY site, run, number ORDER BY site, run, number";
+ Query::owner(Mode::Read).as_of_now().rows(statement, &[arg::text(peer)], |row| {
+ let number = row.int8(3)? as u64 ^ (1 << 63);
+ let under = BufferKey { peer: peer.to_owned(), site: row.site(1)?, run: row.run(2)?, number };
+ Some(Kept { under, first: u64::try_from(row.int8(4)?).ok(), is_whole: row.bool(5)? }) })
 }
 
 /// Returns the number of buffered parts.
 pub fn count_buffered_parts(under: &BufferKey) -> Result<u64> {
-    as_owner(|| {
-        spi::with_latest_snapshot(|| {
-            spi::connect(|spi| {
-                let statement = "SELECT count(*) FROM gundb.inbox
+let statement = "SELECT count(*) FROM gundb.inbox
                                   WHERE peer = $1 AND site = $2 AND run = $3 AND number = $4";
-                let rows = spi.run(statement, &under.args(), Mode::Read, 0)?;
-                Ok(rows.first().and_then(|row| row.int8(1)).unwrap_or(0) as u64)
-            })
-        })
-    })
+Ok(Query::owner(Mode::Read).as_of_now().rows(statement, &under.args(), |row| row.int8(1))?.pop().unwrap_or(0) as u64)
 }
 
 /// Reassigns the parts of a transaction to `gundb.staged`.
 pub fn stage_buffered_parts(under: &BufferKey, transaction: TransactionId) -> Result<()> {
     let staged = BufferKey::staged(transaction);
-    change(
-        "UPDATE gundb.inbox SET peer = $5, site = $6, run = $7, number = $8
+    Query::owner(Mode::Write).run("UPDATE gundb.inbox SET peer = $5, site = $6, run = $7, number = $8
           WHERE peer = $1 AND site = $2 AND run = $3 AND number = $4",
-        &[under.args(), staged.args()].concat(),
-    )
+        &[under.args(), staged.args()].concat())
 }
 
 /// Deletes a buffered bundle, or all parts of a transaction.
 pub fn delete_buffered(under: &BufferKey) -> Result<()> {
-    change("DELETE FROM gundb.inbox WHERE peer = $1 AND site = $2 AND run = $3 AND number = $4", &under.args())
+    Query::owner(Mode::Write).run("DELETE FROM gundb.inbox WHERE peer = $1 AND site = $2 AND run = $3 AND number = $4", &under.args())
 }
 
 /// Deletes all buffered bundles of a peer.
 pub fn delete_buffered_of(peer: &str) -> Result<()> {
-    change("DELETE FROM gundb.inbox WHERE peer = $1", &[arg::text(peer)])
+    Query::owner(Mode::Write).run("DELETE FROM gundb.inbox WHERE peer = $1", &[arg::text(peer)])
 }
 
 /// Deletes the parts of all waiting transactions.
@@ -175,20 +128,11 @@ pub fn delete_staged_parts() -> Result<()> {
     delete_buffered_of(STAGED)
 }
 
-fn change(statement: &str, args: &[Arg]) -> Result<()> {
-    as_owner(|| spi::connect(|spi| spi.run(statement, args, Mode::Write, 0).map(drop)))
-}
 
 /// Returns whether any bundle of a peer is buffered.
 pub fn has_buffered_bundles(peer: &str) -> Result<bool> {
-    as_owner(|| {
-        spi::with_latest_snapshot(|| {
-            spi::connect(|spi| {
-                let statement = "SELECT FROM gundb.inbox WHERE peer = $1 LIMIT 1";
-                Ok(!spi.run(statement, &[arg::text(peer)], Mode::Read, 1)?.is_empty())
-            })
-        })
-    })
+    let statement = "SELECT FROM gundb.inbox WHERE peer = $1 LIMIT 1";
+                Query::owner(Mode::Read).as_of_now().exists(statement, &[arg::text(peer)])
 }
 
 /// Passes each buffered bundle to `found`, one at a time.
@@ -197,5 +141,5 @@ pub fn each_buffered(mut found: impl FnMut(&[u8])) -> Result<()> {
         row.bytes(1).inspect(|bytes| found(bytes));
         Ok(())
     };
-    as_owner(|| spi::connect(|spi| spi.each("SELECT bundle FROM gundb.inbox", Mode::Read, pass)))
+    Query::owner(Mode::Read).each("SELECT bundle FROM gundb.inbox", pass)
 }

@@ -6,12 +6,13 @@
 //!
 //! Unsafe: locks.
 
+use crate::catalog::query::{Query};
 use crate::catalog;
 use crate::error::{Error, Failure, Result, internal, state};
 use crate::pg::boundary::try_pg;
 use crate::pg::guc::GucGuard;
 use crate::pg::relation;
-use crate::pg::spi::{self, Mode, Row, arg};
+use crate::pg::spi::{Mode, Row, arg};
 use crate::pg::subtransaction::attempt;
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::cell::{Cell, RefCell};
@@ -258,10 +259,7 @@ fn holders() -> Result<HashMap<u32, Holder>> {
          ORDER BY l.relation, l.granted DESC, l.waitstart";
     // SAFETY: set before any SQL runs.
     let database = arg::of(pg_sys::OIDOID, Some(Datum::from(unsafe { pg_sys::MyDatabaseId })));
-    spi::connect(|spi| {
-        let rows = spi.run(STATEMENT, &[database], Mode::Read, 0)?;
-        Ok(rows.iter().filter_map(|row| Some((row.oid(1)?.to_u32(), holder(row)))).collect())
-    })
+    Query::caller(Mode::Read).collect(STATEMENT, &[database], |row| Some((row.oid(1)?.to_u32(), holder(row))))
 }
 
 fn holder(row: Row) -> Holder {

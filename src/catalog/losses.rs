@@ -1,16 +1,16 @@
 //! The losses in the [notes of contested keys](super::contested), and the excluded values of moving rows.
 
+use crate::catalog::query::{Query};
 use crate::catalog::Feature;
 use crate::catalog::argument::texts;
-use crate::catalog::extension::read_unlogged;
-use crate::catalog::tracked_schemas::select;
 use crate::error::Result;
-use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner};
+use crate::pg::spi::{Mode, Row, arg};
 use gundb_core::tracked::Loss;
 use gundb_core::{Clock, SiteId, StreamId};
 use pgrx::pg_sys::Oid;
 use std::collections::BTreeMap;
-use uuid::Uuid;
+
+const LOSSES: Query = Query::owner(Mode::Latest).needs(Feature::Losses);
 
 /// The rows of a table that have one kind of loss.
 pub struct Losses {
@@ -23,7 +23,7 @@ pub struct Losses {
 pub fn loss_counts() -> Result<Vec<Losses>> {
     let statement = "SELECT relation, loss, count(DISTINCT key) FROM gundb.contested, unnest(losses) loss
                       WHERE lost IS NOT NULL GROUP BY 1, 2 ORDER BY 1, 2";
-    read(statement, &[], |row| {
+    LOSSES.filter_map(statement, &[], |row| {
         Some(Losses {
             table: row.oid(1)?,
             loss: serde_json::from_str(&row.text(2)?).ok()?,
@@ -37,7 +37,7 @@ pub fn keys_with_loss(table: Oid, loss: &Loss, keys_max: i64) -> Result<Vec<(Str
     let statement = "SELECT DISTINCT stream, key FROM gundb.contested
                       WHERE relation = $1 AND $2 = ANY (losses) AND lost IS NOT NULL ORDER BY 2, 1 LIMIT $3";
     let args = [arg::oid(table), arg::text(&serde_json::to_string(loss).unwrap_or_default()), arg::int8(keys_max)];
-    read(statement, &args, |row| Some((StreamId(Uuid::from_bytes(row.uuid(1)?)), row.text(2)?)))
+    LOSSES.rows(statement, &args, |row| Some((row.stream(1)?, row.text(2)?)))
 }
 
 /// Returns the time since which lost numbers warn, in milliseconds since 1970, and the events that were held then, if
@@ -45,19 +45,16 @@ pub fn keys_with_loss(table: Oid, loss: &Loss, keys_max: i64) -> Result<Vec<(Str
 pub fn losses_watched() -> Result<(u64, Option<Clock>)> {
     let statement = "SELECT (date_part('epoch', since) * 1000)::bigint, held FROM gundb.losses_watched
                       WHERE since <= clock_timestamp() ORDER BY 1 LIMIT 1";
-    Ok(read(statement, &[], |row| Some((row.int8(1)?.unsigned_abs(), row.clock(2).ok()?)))?.pop().unwrap_or_default())
+    Ok(LOSSES.rows(statement, &[], |row| Some((row.int8(1)?.unsigned_abs(), row.clock(2).ok()?)))?.pop().unwrap_or_default())
 }
 
 /// Returns true if everything was exchanged with a site after a time in milliseconds since 1970.
 pub fn has_synced_since(site: &SiteId, at_ms: u64) -> Result<bool> {
     let statement = "SELECT FROM gundb.peer_state WHERE site = $1 AND synced > to_timestamp($2 / 1000.0)";
-    let args = [arg::uuid(site.0.as_bytes()), arg::int8(at_ms.cast_signed())];
-    read_unlogged(|| Ok(!select(statement, &args, |_| Some(()))?.is_empty()))
+    let args = [arg::site(*site), arg::int8(at_ms.cast_signed())];
+    Ok(Query::owner(Mode::Latest).unlogged().count(statement, &args)? > 0)
 }
 
-fn read<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
-    if Feature::Losses.is_installed() { as_owner(|| select(statement, args, of_row)) } else { Ok(Vec::new()) }
-}
 
 /// The values of a row's excluded columns, by their properties.
 pub type OwnValues = Vec<(String, Option<String>)>;
@@ -67,8 +64,7 @@ pub fn keep_own_values(table: Oid, stream: StreamId, key: &str, values: &OwnValu
     let statement = "INSERT INTO gundb.moving_value SELECT $1, $2, $3, * FROM unnest($4, $5) ON CONFLICT DO NOTHING";
     let (names, values) =
         (texts(values.iter().map(|it| Some(it.0.as_str()))), texts(values.iter().map(|it| it.1.as_deref())));
-    change(statement, &[arg::oid(table), arg::uuid(stream.0.as_bytes()), arg::text(key), names, values], |_| Some(()))
-        .map(drop)
+    LOSSES.run(statement, &[arg::oid(table), arg::stream(stream), arg::text(key), names, values])
 }
 
 /// Takes out the kept values of a table's rows that are no longer pending, by stream and key.
@@ -77,9 +73,9 @@ pub fn take_own_values(table: Oid) -> Result<BTreeMap<(StreamId, String), OwnVal
                          SELECT FROM gundb.table_late l WHERE l.relation = $1 AND l.key = v.key AND gundb.stream_of(l.dot) = v.stream)
                      RETURNING stream, key, \"column\", value";
     let value =
-        |row: Row| Some(((StreamId(Uuid::from_bytes(row.uuid(1)?)), row.text(2)?), (row.text(3)?, row.text(4))));
+        |row: Row| Some(((row.stream(1)?, row.text(2)?), (row.text(3)?, row.text(4))));
     let mut all = BTreeMap::<_, OwnValues>::new();
-    for (place, value) in change(statement, &[arg::oid(table)], value)? {
+    for (place, value) in LOSSES.rows(statement, &[arg::oid(table)], value)? {
         all.entry(place).or_default().push(value);
     }
     Ok(all)
@@ -88,10 +84,6 @@ pub fn take_own_values(table: Oid) -> Result<BTreeMap<(StreamId, String), OwnVal
 /// Deletes the kept values of a key that is forgotten.
 pub fn delete_own_values(stream: StreamId, key: &str) -> Result<()> {
     let statement = "DELETE FROM gundb.moving_value WHERE stream = $1 AND key = $2";
-    change(statement, &[arg::uuid(stream.0.as_bytes()), arg::text(key)], |_| Some(())).map(drop)
+    LOSSES.run(statement, &[arg::stream(stream), arg::text(key)])
 }
 
-fn change<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
-    let run = |spi: &spi::Spi| Ok(spi.run(statement, args, Mode::Latest, 0)?.iter().filter_map(of_row).collect());
-    if Feature::Losses.is_installed() { as_owner(|| spi::connect(run)) } else { Ok(Vec::new()) }
-}

@@ -1,19 +1,19 @@
 //! The table `gundb.forget_reference`: events of forgotten rows, cut down to the columns that foreign keys refer to.
 //! An extension before 0.4.0 has none.
 
+use crate::catalog::query::{Query};
 use crate::catalog::Feature;
 use crate::catalog::forgotten::{byteas, damaged};
 use crate::error::Result;
-use crate::pg::spi::{self, Mode, Row, Spi, arg, as_owner};
+use crate::pg::spi::{Mode, arg};
 use gundb_core::record::{decode_event, encode_event};
 use gundb_core::{Dot, Event, StreamId};
 
 /// Returns the notes of a stream that the active snapshot shows.
 pub fn noted_references(stream: StreamId) -> Result<Vec<Event>> {
     let statement = "SELECT dot, event FROM gundb.forget_reference WHERE substr(dot, 17, 16) = uuid_send($1)";
-    let (args, of_row) = ([arg::uuid(stream.0.as_bytes())], |row: Row| row.bytes(1).zip(row.bytes(2)));
-    let rows: Vec<_> =
-        with_table(|spi| Ok(spi.run(statement, &args, Mode::Read, 0)?.iter().filter_map(of_row).collect()))?;
+    let query = Query::owner(Mode::Read).needs(Feature::NotedReferences);
+ let rows = query.rows(statement, &[arg::stream(stream)], |row| row.bytes(1).zip(row.bytes(2)))?;
     rows.iter()
         .map(|(dot, event)| decode_event(Dot::from_bytes(dot).map_err(damaged)?, event).map_err(damaged))
         .collect()
@@ -22,16 +22,12 @@ pub fn noted_references(stream: StreamId) -> Result<Vec<Event>> {
 pub fn note_references(events: &[Event]) -> Result<()> {
     let args = [byteas(events.iter().map(|event| event.dot.to_bytes())), byteas(events.iter().map(encode_event))];
     let statement = "INSERT INTO gundb.forget_reference SELECT * FROM unnest($1, $2) ON CONFLICT DO NOTHING";
-    with_table(|spi| spi.run(statement, &args, Mode::Latest, 0).map(drop))
+    Query::owner(Mode::Latest).needs(Feature::NotedReferences).run(statement, &args)
 }
 
 pub fn delete_noted_references(events: &[Event]) -> Result<()> {
     let args = [byteas(events.iter().map(|event| event.dot.to_bytes()))];
     let statement = "DELETE FROM gundb.forget_reference WHERE dot = ANY ($1)";
-    with_table(|spi| spi.run(statement, &args, Mode::Latest, 0).map(drop))
+    Query::owner(Mode::Latest).needs(Feature::NotedReferences).run(statement, &args)
 }
 
-/// Runs `f` as the extension's owner, if the table exists.
-fn with_table<T: Default>(f: impl FnOnce(&Spi) -> Result<T>) -> Result<T> {
-    if !Feature::NotedReferences.is_installed() { Ok(T::default()) } else { as_owner(|| spi::connect(f)) }
-}

@@ -3,10 +3,11 @@
 //! Must hold: a consumer's rows change only under its lock, except for the erasing of reasons. A row with `behind`, or
 //! one that was returned, has no `retry_at`.
 
+use crate::catalog::query::{Query};
 use crate::catalog::argument::uuids;
 use crate::catalog::{Feature, clock_arg};
 use crate::error::{Result, internal};
-use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner};
+use crate::pg::spi::{Arg, Mode, Row, arg};
 use gundb_core::fold::revert_id;
 use gundb_core::{Clock, StreamId};
 use pgrx::pg_sys::{self, Datum};
@@ -38,10 +39,6 @@ pub struct Parked {
     pub is_due: bool,
 }
 
-/// Runs a statement. Returns the number of its rows.
-fn write(statement: &str, args: &[Arg]) -> Result<usize> {
-    as_owner(|| spi::connect(|spi| Ok(spi.run(statement, args, Mode::Write, 0)?.len())))
-}
 
 /// Returns the parked events of consumer $1 that meet a condition.
 fn select(condition: &str, args: &[Arg]) -> Result<Vec<Parked>> {
@@ -50,10 +47,10 @@ fn select(condition: &str, args: &[Arg]) -> Result<Vec<Parked>> {
         is_due!()
     );
     let parked = |row: Row| {
-        let (id, behind) = (Uuid::from_bytes(row.uuid(2)?), row.uuid(4).map(Uuid::from_bytes));
+        let (id, behind) = (row.id(2)?, row.id(4));
         Some(Parked { stream: row.text(1)?, id, tries: row.int4(3)?, behind, is_due: row.bool(5) == Some(true) })
     };
-    as_owner(|| spi::connect(|spi| Ok(spi.run(&statement, args, Mode::Write, 0)?.iter().filter_map(parked).collect())))
+    Query::owner(Mode::Write).rows(&statement, args, parked)
 }
 
 impl<'a> ParkedKey<'a> {
@@ -80,7 +77,7 @@ impl<'a> ParkedKey<'a> {
                 ON CONFLICT (consumer, id, stream) DO UPDATE
                SET reason = excluded.reason, tries = least(p.tries, 2147483646) + 1, retry_at = excluded.retry_at,
                    behind = NULL, is_returned = false, changed_by = excluded.changed_by";
-        write(statement, &self.args(&[arg::text_or_null(reason), arg::of(pg_sys::INTERVALOID, retry_in)])).map(drop)
+        Query::owner(Mode::Write).run(statement, &self.args(&[arg::text_or_null(reason), arg::of(pg_sys::INTERVALOID, retry_in)]))
     }
 
     /// Parks a revert behind the parked event that it reverts.
@@ -90,14 +87,14 @@ impl<'a> ParkedKey<'a> {
             VALUES ($1, $2, $3, 0, clock_timestamp(), $4)
                 ON CONFLICT (consumer, id, stream) DO UPDATE
                SET retry_at = NULL, behind = excluded.behind, is_returned = false, changed_by = NULL";
-        write(statement, &self.args(&[arg::uuid(reverted.as_bytes())])).map(drop)
+        Query::owner(Mode::Write).run(statement, &self.args(&[arg::uuid(reverted.as_bytes())]))
     }
 
     /// Makes an event wait for `unpark`.
     pub fn suspend(&self, reason: &str) -> Result<()> {
         let statement = "UPDATE gundb.consumer_parked SET retry_at = NULL, reason = $4
                           WHERE consumer = $1 AND stream = $2 AND id = $3";
-        write(statement, &self.args(&[arg::text(reason)])).map(drop)
+        Query::owner(Mode::Write).run(statement, &self.args(&[arg::text(reason)]))
     }
 
     /// Records that the consumer has returned the event. A revert behind it becomes due in its place.
@@ -106,12 +103,12 @@ impl<'a> ParkedKey<'a> {
                          FROM gundb.consumer_parked e
                         WHERE e.consumer = $1 AND e.stream = $2 AND e.id = $3
                           AND r.consumer = $1 AND r.stream = $2 AND r.id = $4 AND r.behind IS NOT NULL";
-        write(release, &self.args(&[arg::uuid(self.revert().id.as_bytes())]))?;
+        Query::owner(Mode::Write).run(release, &self.args(&[arg::uuid(self.revert().id.as_bytes())]))?;
         let mark = "UPDATE gundb.consumer_parked
                        SET is_returned = true, reason = NULL, retry_at = NULL,
                            changed_by = pg_current_xact_id()::text::bigint
                      WHERE consumer = $1 AND stream = $2 AND id = $3";
-        write(mark, &self.args(&[])).map(drop)
+        Query::owner(Mode::Write).run(mark, &self.args(&[]))
     }
 
     /// Removes a parked event with the reverts behind it. Returns their number.
@@ -119,7 +116,7 @@ impl<'a> ParkedKey<'a> {
         let statement =
             "DELETE FROM gundb.consumer_parked WHERE consumer = $1 AND stream = $2 AND id = $3 AND NOT is_returned";
         let mut removed = 0;
-        while write(statement, &self.args(&[]))? > 0 {
+        while Query::owner(Mode::Write).count(statement, &self.args(&[]))? > 0 {
             (self, removed) = (self.revert(), removed + 1);
         }
         Ok(removed)
@@ -130,13 +127,13 @@ impl<'a> ParkedKey<'a> {
 pub fn has_parked(consumer: &str) -> Result<bool> {
     let args = [arg::text(consumer)];
     if !Feature::Parking.is_installed()
-        || write("SELECT FROM gundb.consumer_parked WHERE consumer = $1 LIMIT 1", &args)? == 0
+        || Query::owner(Mode::Write).count("SELECT FROM gundb.consumer_parked WHERE consumer = $1 LIMIT 1", &args)? == 0
     {
         return Ok(false);
     }
     let statement = "DELETE FROM gundb.consumer_parked WHERE consumer = $1 AND is_returned
                      AND changed_by <> pg_current_xact_id()::text::bigint";
-    write(statement, &args).map(|_| true)
+    Query::owner(Mode::Write).run(statement, &args).map(|()| true)
 }
 
 /// Returns some of the due events, in the order in which they became due.
@@ -155,46 +152,40 @@ pub fn make_due(consumer: &str, id: Option<Uuid>) -> Result<usize> {
     let all = "UPDATE gundb.consumer_parked SET retry_at = (SELECT clock_timestamp()), changed_by = NULL
                 WHERE consumer = $1 AND NOT is_returned AND behind IS NULL";
     match id {
-        Some(id) => write(&format!("{all} AND id = $2"), &[arg::text(consumer), arg::uuid(id.as_bytes())]),
-        None => write(all, &[arg::text(consumer)]),
+        Some(id) => Query::owner(Mode::Write).count(&format!("{all} AND id = $2"), &[arg::text(consumer), arg::uuid(id.as_bytes())]),
+        None => Query::owner(Mode::Write).count(all, &[arg::text(consumer)]),
     }
 }
 
 /// Returns the number of a consumer's parked events.
 pub fn count_parked(consumer: &str) -> Result<usize> {
-    if !Feature::Parking.is_installed() {
-        return Ok(0);
-    }
-    write("SELECT FROM gundb.consumer_parked WHERE consumer = $1 AND NOT is_returned", &[arg::text(consumer)])
+    Query::owner(Mode::Write).needs(Feature::Parking).count("SELECT FROM gundb.consumer_parked WHERE consumer = $1 AND NOT is_returned", &[arg::text(consumer)])
 }
 
 /// Erases the reasons of forgotten events, which may quote their content, for one consumer or all.
 ///
 /// Rows that a consumer has locked are skipped. That consumer erases them when it reads the order.
 pub fn erase_reasons(consumer: Option<&str>, stream: StreamId, ids: &BTreeSet<Uuid>) -> Result<()> {
-    if !Feature::Parking.is_installed() {
-        return Ok(());
-    }
     let statement = "
         UPDATE gundb.consumer_parked SET reason = NULL
          WHERE (consumer, id, stream) IN (
                SELECT consumer, id, stream FROM gundb.consumer_parked
                 WHERE ($1 IS NULL OR consumer = $1) AND id IN (SELECT unnest($3)) AND reason IS NOT NULL
                   AND gundb.stream_id(stream) = $2 FOR UPDATE SKIP LOCKED)";
-    let args = [arg::text_or_null(consumer), arg::uuid(stream.0.as_bytes()), uuids(ids.iter().map(Uuid::as_bytes))];
-    as_owner(|| spi::connect(|spi| spi.run(statement, &args, Mode::Latest, 0).map(drop)))
+    let args = [arg::text_or_null(consumer), arg::stream(stream), uuids(ids.iter().map(Uuid::as_bytes))];
+    Query::owner(Mode::Latest).needs(Feature::Parking).run(statement, &args)
 }
 
 /// Writes a locked consumer's row, so that transactions with an older snapshot of its parked events get 40001.
 pub fn touch_consumer(name: &str) -> Result<()> {
-    write("UPDATE gundb.consumer_state SET moved = moved WHERE name = $1", &[arg::text(name)]).map(drop)
+    Query::owner(Mode::Write).run("UPDATE gundb.consumer_state SET moved = moved WHERE name = $1", &[arg::text(name)])
 }
 
 /// Deletes a consumer's parked events and its interval.
 pub(super) fn delete_parked_and_watch(name: &str) -> Result<()> {
     if Feature::Parking.is_installed() {
-        write("DELETE FROM gundb.consumer_parked WHERE consumer = $1", &[arg::text(name)])?;
-        write("DELETE FROM gundb.consumer_watch WHERE name = $1", &[arg::text(name)])?;
+        Query::owner(Mode::Write).run("DELETE FROM gundb.consumer_parked WHERE consumer = $1", &[arg::text(name)])?;
+        Query::owner(Mode::Write).run("DELETE FROM gundb.consumer_watch WHERE name = $1", &[arg::text(name)])?;
     }
     Ok(())
 }
@@ -203,18 +194,15 @@ pub(super) fn delete_parked_and_watch(name: &str) -> Result<()> {
 pub fn set_overdue(name: &str, overdue: Option<Datum>) -> Result<()> {
     let statement = "INSERT INTO gundb.consumer_watch (name, overdue) VALUES ($1, $2)
                          ON CONFLICT (name) DO UPDATE SET overdue = excluded.overdue";
-    write(statement, &[arg::text(name), arg::of(pg_sys::INTERVALOID, overdue)]).map(drop)
+    Query::owner(Mode::Write).run(statement, &[arg::text(name), arg::of(pg_sys::INTERVALOID, overdue)])
 }
 
 /// Sets the clock up to which a locked consumer has found nothing more to return.
 pub fn set_examined(name: &str, examined: &Clock) -> Result<()> {
-    if !Feature::Parking.is_installed() {
-        return Ok(());
-    }
     let statement = "INSERT INTO gundb.consumer_watch AS w (name, examined) VALUES ($1, $2)
                          ON CONFLICT (name) DO UPDATE SET examined = excluded.examined
                       WHERE coalesce(w.examined <> excluded.examined, true)";
-    write(statement, &[arg::text(name), clock_arg(examined)?]).map(drop)
+    Query::owner(Mode::Write).needs(Feature::Parking).run(statement, &[arg::text(name), clock_arg(examined)?])
 }
 
 /// The stored facts about the events that wait for a consumer.
@@ -265,5 +253,5 @@ pub fn backlogs() -> Result<Vec<Backlog>> {
             overdue_retries: number(9),
         })
     };
-    as_owner(|| spi::connect(|spi| spi.run(statement, &[], Mode::Read, 0)?.iter().map(backlog).collect()))
+    Query::owner(Mode::Read).try_rows(statement, &[], backlog)
 }

@@ -1,9 +1,10 @@
 //! The clocks that peers hold, in `gundb.peer_state`. A large one is written whole only now and then; in between, the
 //! column `holds_more` has the entries beyond it.
 
+use crate::catalog::query::{Query};
 use crate::catalog::clock_arg;
 use crate::error::Result;
-use crate::pg::spi::{Mode, Spi, arg};
+use crate::pg::spi::{Mode, arg};
 use gundb_core::Clock;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -23,12 +24,12 @@ pub(super) fn is_large(holds: &Clock) -> bool {
 }
 
 /// Stores a large clock in the row of a peer.
-pub(super) fn store_large(spi: &Spi, name: &str, role: &str, holds: &Clock) -> Result<()> {
+pub(super) fn store_large( name: &str, role: &str, holds: &Clock) -> Result<()> {
     let peer = (name.to_owned(), role.to_owned());
     let update = |statement: &str, whole: &Clock, stored: &Clock| -> Result<bool> {
         let digest = whole.tree_digest();
         let args = [arg::text(name), arg::text(role), arg::uuid(&digest), clock_arg(stored)?];
-        Ok(!spi.run(statement, &args, Mode::Latest, 0)?.is_empty())
+        Ok(Query::owner(Mode::Latest).count(statement, &args)? > 0)
     };
     if let Some(whole) = WRITTEN.with_borrow(|written| written.get(&peer).cloned()).filter(|whole| whole <= holds) {
         let statement =

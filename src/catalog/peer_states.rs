@@ -1,17 +1,17 @@
 //! Status of peers, recorded by the worker and by sessions.
 
+use crate::catalog::query::{Query};
 use crate::catalog::argument::{clock_arg, text_array_arg};
 use crate::catalog::contacts::{keep_contact, peer_records};
-use crate::catalog::{Feature, extension, peer_clocks, read_unlogged};
+use crate::catalog::{Feature, extension, peer_clocks};
 use crate::error::{Result, internal};
 use crate::pg::datum;
-use crate::pg::spi::{self, Mode, Row, arg, as_owner};
+use crate::pg::spi::{self, Mode, Row, arg};
 use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::{Clock, Run, SiteId};
 use gundb_replication::row_security;
 use pgrx::pg_sys::{self, Datum};
-use uuid::Uuid;
 
 /// Sessions of invited sites that came without a grant, each with its terms, for a FROM clause.
 macro_rules! invited_sessions {
@@ -128,10 +128,8 @@ pub(super) fn write_peer_status(note: &PeerStatusUpdate) -> Result<()> {
         // An extension before 0.4.0 has only the text.
         false => ("", "", "s.last_error LIKE '%: a gap: %'", ""),
     };
-    as_owner(|| {
-        spi::connect(|spi| {
-            spi.run(
-                &format!("INSERT INTO gundb.peer_state AS s
+    let statement = format!(
+        "INSERT INTO gundb.peer_state AS s
                         (name, role, site, run, site_name, software, state, last_contact, last_error, last_error_at,
                          events_sent, bytes_sent, events_received, bytes_received, round_trip_ms, skew_ms, holds, synced, pid,
                          lost, their_push, their_pull, their_accept{gap_column})
@@ -165,14 +163,10 @@ pub(super) fn write_peer_status(note: &PeerStatusUpdate) -> Result<()> {
                         lost = CASE WHEN $7 IS NULL THEN s.lost WHEN $7 <> 'connected' THEN coalesce(s.lost, excluded.lost) END,
                         their_push = coalesce(excluded.their_push, s.their_push),
                         their_pull = coalesce(excluded.their_pull, s.their_pull),
-                        their_accept = coalesce(excluded.their_accept, s.their_accept){set_others}"),
-                &args,
-                Mode::Latest,
-                0,
-            )?;
-            large.map_or(Ok(()), |holds| peer_clocks::store_large(spi, &note.name, &note.role, holds))
-        })
-    })?;
+                        their_accept = coalesce(excluded.their_accept, s.their_accept){set_others}"
+    );
+ Query::owner(Mode::Latest).run(&statement, &args)?;
+ if let Some(holds) = large { peer_clocks::store_large(&note.name, &note.role, holds)?; }
     if note.is_contact && is_current { keep_contact(&note.name, &note.role) } else { Ok(()) }
 }
 
@@ -215,7 +209,7 @@ pub fn held_by_peers() -> Result<Vec<PeerProgress>> {
             name: row.text(1).ok_or_else(damaged)?,
             role: row.text(2).ok_or_else(damaged)?,
             holds: row.clock(3)?.ok_or_else(damaged)?.join(&row.clock(11)?.unwrap_or_default()),
-            site: row.uuid(4).map(|site| SiteId(Uuid::from_bytes(site))),
+            site: row.site(4),
             mine: filters(&row, 5).ok_or_else(damaged)?,
             theirs: filters(&row, 8),
         })
@@ -227,12 +221,8 @@ pub fn held_by_peers() -> Result<Vec<PeerProgress>> {
     );
     let invited = if Feature::Keys.is_installed() { invited } else { "" };
     let more = if Feature::Contacts.is_installed() { "s.holds_more" } else { "NULL::gundb.clock" };
-    read_unlogged(|| {
-        spi::with_latest_snapshot(|| {
-            spi::connect(|spi| {
-                let rows = spi.run(
-                    &format!(
-                        "WITH said AS (
+    let statement = format!(
+        "WITH said AS (
                          SELECT s.name, s.role, s.site, s.their_push, s.their_pull, s.their_accept, s.holds,
                                 {more} AS more, rank() OVER (ORDER BY s.last_contact DESC NULLS LAST) AS recency
                            FROM gundb.peer_state s WHERE s.holds IS NOT NULL)
@@ -245,16 +235,9 @@ pub fn held_by_peers() -> Result<Vec<PeerProgress>> {
                        FROM said s JOIN gundb.peer_grant g ON g.role::text = s.role
                       {invited}
                       ORDER BY 1, 2"
-                    ),
-                    &[],
-                    Mode::Read,
-                    0,
-                )?;
-                let links = rows.iter().map(|row| Ok((row.int8(12).ok_or_else(damaged)?, held(row)?)));
-                Ok(with_latest_clocks(links.collect::<Result<_>>()?))
-            })
-        })
-    })
+    );
+ let link = |row: Row| Ok((row.int8(12).ok_or_else(damaged)?, held(row)?));
+ Query::owner(Mode::Read).as_of_now().unlogged().try_rows(&statement, &[], link).map(with_latest_clocks)
 }
 
 /// Gives each link the clock that its site has told last, by any link that carries as much. A large clock is told only
@@ -278,37 +261,17 @@ fn with_latest_clocks(links: Vec<(i64, PeerProgress)>) -> Vec<PeerProgress> {
 /// Returns the time at which everything was last exchanged with a peer, if that is after `moment`, in microseconds
 /// since 2000.
 pub fn synced_after(name: &str, moment: i64) -> Result<Option<String>> {
-    read_unlogged(|| {
-        spi::with_latest_snapshot(|| {
-            spi::connect(|spi| {
-                let rows = spi.run(
-                    "SELECT synced::text FROM gundb.peer_state WHERE name = $1 AND role = '' AND synced > $2",
-                    &[arg::text(name), arg::of(pg_sys::TIMESTAMPTZOID, Some(Datum::from(moment)))],
-                    Mode::Read,
-                    1,
-                )?;
-                Ok(rows.first().and_then(|row| row.text(1)))
-            })
-        })
-    })
+    let statement = "SELECT synced::text FROM gundb.peer_state WHERE name = $1 AND role = '' AND synced > $2";
+let args = [arg::text(name), arg::of(pg_sys::TIMESTAMPTZOID, Some(Datum::from(moment)))];
+Query::owner(Mode::Read).as_of_now().unlogged().value(statement, &args, Row::text)
 }
 
 /// Returns the last error of a peer, if it occurred after `moment`, in microseconds since 2000.
 pub fn peer_error_after(name: &str, moment: i64) -> Result<Option<String>> {
-    as_owner(|| {
-        spi::with_latest_snapshot(|| {
-            spi::connect(|spi| {
-                let rows = spi.run(
-                    "SELECT last_error FROM gundb.peer_state
-                      WHERE name = $1 AND role = '' AND last_error_at > $2 AND last_error_at <= pg_catalog.clock_timestamp()",
-                    &[arg::text(name), arg::of(pg_sys::TIMESTAMPTZOID, Some(Datum::from(moment)))],
-                    Mode::Read,
-                    1,
-                )?;
-                Ok(rows.first().and_then(|row| row.text(1)))
-            })
-        })
-    })
+    let statement = "SELECT last_error FROM gundb.peer_state
+                      WHERE name = $1 AND role = '' AND last_error_at > $2 AND last_error_at <= pg_catalog.clock_timestamp()";
+let args = [arg::text(name), arg::of(pg_sys::TIMESTAMPTZOID, Some(Datum::from(moment)))];
+Query::owner(Mode::Read).as_of_now().value(statement, &args, Row::text)
 }
 
 /// A site that connects to this one.
@@ -319,23 +282,12 @@ pub struct InboundPeer {
 
 /// Returns the connecting sites with this name or uuid, most recent contact first.
 pub fn inbound_peers(name: &str) -> Result<Vec<InboundPeer>> {
-    read_unlogged(|| {
-        spi::with_latest_snapshot(|| {
-            spi::connect(|spi| {
-                let rows = spi.run(
-                    &format!(
+    let statement = format!(
                         "SELECT name, role FROM {} s WHERE role <> '' AND (site_name = $1 OR name = $1)
                           ORDER BY last_contact DESC NULLS LAST",
                         peer_records()?
-                    ),
-                    &[arg::text(name)],
-                    Mode::Read,
-                    0,
-                )?;
-                Ok(rows.iter().filter_map(|row| Some(InboundPeer { name: row.text(1)?, role: row.text(2)? })).collect())
-            })
-        })
-    })
+                    );
+Query::owner(Mode::Read).as_of_now().unlogged().rows(&statement, &[arg::text(name)], |row| Some(InboundPeer { name: row.text(1)?, role: row.text(2)? }))
 }
 
 /// Deletes the status of a connecting site that is disconnected now. Returns whether it did.
@@ -356,53 +308,38 @@ pub fn supersede(name: &str, role: &str, site_name: &str) -> Result<()> {
         &[arg::text(name), arg::text(role), arg::text(site_name)],
     )?;
     // The same connection may have served this peer under another uuid.
-    changed_state(
-        "UPDATE gundb.peer_state s SET state = 'gone', since = pg_catalog.clock_timestamp(), pid = NULL
+    Query::owner(Mode::Latest).run("UPDATE gundb.peer_state s SET state = 'gone', since = pg_catalog.clock_timestamp(), pid = NULL
           WHERE s.role = $2 AND s.name <> $1 AND s.pid = pg_catalog.pg_backend_pid()",
-        &[arg::text(name), arg::text(role)],
-    )
-    .map(drop)
+        &[arg::text(name), arg::text(role)])
 }
 
 /// Records that the sessions of this backend have ended.
 pub fn end_own_sessions() -> Result<()> {
     let statement = "UPDATE gundb.peer_state SET state = 'gone', since = pg_catalog.clock_timestamp(), pid = NULL
                       WHERE pid = pg_catalog.pg_backend_pid()";
-    changed_state(statement, &[]).map(drop)
+    Query::owner(Mode::Latest).run(statement, &[])
 }
 
 /// Resumes a connecting site that was paused for protocol violations. Returns whether it was paused.
 pub fn resume_inbound_peer(site: &InboundPeer) -> Result<bool> {
-    changed_state(
-        "UPDATE gundb.peer_state SET offences = 0, offended = false, paused_since = NULL, paused_reason = NULL
+    Ok(Query::owner(Mode::Latest).count("UPDATE gundb.peer_state SET offences = 0, offended = false, paused_since = NULL, paused_reason = NULL
           WHERE name = $1 AND role = $2 AND paused_since IS NOT NULL",
-        &[arg::text(&site.name), arg::text(&site.role)],
-    )
+        &[arg::text(&site.name), arg::text(&site.role)])? > 0)
 }
 
 /// Begins a session of a connecting site, which resets the count of violations if the previous session had none.
 /// Returns the reason if the site is paused.
 pub fn begin_session_of(name: &str, role: &str) -> Result<Option<String>> {
-    as_owner(|| {
-        spi::connect(|spi| {
-            let rows = spi.run(
-                "UPDATE gundb.peer_state
+let statement = "UPDATE gundb.peer_state
                     SET offences = CASE WHEN offended THEN offences ELSE 0 END, offended = false
                   WHERE name = $1 AND role = $2 AND (offended OR offences > 0 OR paused_since IS NOT NULL)
-                 RETURNING CASE WHEN paused_since IS NOT NULL THEN paused_reason END",
-                &[arg::text(name), arg::text(role)],
-                Mode::Latest,
-                0,
-            )?;
-            Ok(rows.first().and_then(|row| row.text(1)))
-        })
-    })
+                 RETURNING CASE WHEN paused_since IS NOT NULL THEN paused_reason END";
+Ok(Query::owner(Mode::Latest).filter_map(statement, &[arg::text(name), arg::text(role)], |row| row.text(1))?.pop())
 }
 
 /// Records a protocol violation in a session, and pauses the peer after too many consecutive sessions with one.
 pub fn record_violation(name: &str, role: &str, why: &str, sessions_max: i32) -> Result<()> {
-    changed_state(
-        "UPDATE gundb.peer_state s
+    Query::owner(Mode::Latest).run("UPDATE gundb.peer_state s
             SET offences = n.offences, offended = true, last_error = $3, last_error_at = pg_catalog.clock_timestamp(),
                 paused_since = CASE WHEN n.offences >= $4 THEN pg_catalog.clock_timestamp() END,
                 paused_reason = CASE WHEN n.offences >= $4 THEN
@@ -410,9 +347,7 @@ pub fn record_violation(name: &str, role: &str, why: &str, sessions_max: i32) ->
            FROM (SELECT o.offences + (NOT o.offended)::integer AS offences
                    FROM gundb.peer_state o WHERE o.name = $1 AND o.role = $2) n
           WHERE s.name = $1 AND s.role = $2 AND s.paused_since IS NULL",
-        &[arg::text(name), arg::text(role), arg::text(why), arg::of(pg_sys::INT4OID, Some(Datum::from(sessions_max)))],
-    )
-    .map(drop)
+        &[arg::text(name), arg::text(role), arg::text(why), arg::int4(sessions_max)])
 }
 
 /// Records the error that has ended the session of a connecting site, unless it has begun another.
@@ -420,39 +355,21 @@ pub fn record_failure(name: &str, role: &str, pid: i32, why: &str) -> Result<()>
     let statement = "UPDATE gundb.peer_state
                         SET last_error = 'cannot apply its events: ' || $4, last_error_at = pg_catalog.clock_timestamp()
                       WHERE name = $1 AND role = $2 AND coalesce(pid, $3) = $3";
-    let pid = arg::of(pg_sys::INT4OID, Some(Datum::from(pid)));
-    changed_state(statement, &[arg::text(name), arg::text(role), pid, arg::text(why)]).map(drop)
+    let pid = arg::int4(pid);
+    Query::owner(Mode::Latest).run(statement, &[arg::text(name), arg::text(role), pid, arg::text(why)])
 }
 
 /// Returns the peer served by `gundb run` that last had this site uuid.
 pub fn served_peer_of(site: &str) -> Result<Option<String>> {
-    as_owner(|| {
-        spi::with_latest_snapshot(|| {
-            spi::connect(|spi| {
-                let rows = spi.run(
-                    "SELECT s.name FROM gundb.peer_state s JOIN gundb.peer p USING (name)
-                      WHERE s.role = '' AND s.site::text = $1 AND p.url NOT LIKE 'postgres%' ORDER BY s.last_contact DESC LIMIT 1",
-                    &[arg::text(site)],
-                    Mode::Read,
-                    1,
-                )?;
-                Ok(rows.first().and_then(|row| row.text(1)))
-            })
-        })
-    })
+    let statement = "SELECT s.name FROM gundb.peer_state s JOIN gundb.peer p USING (name)
+                      WHERE s.role = '' AND s.site::text = $1 AND p.url NOT LIKE 'postgres%' ORDER BY s.last_contact DESC LIMIT 1";
+Query::owner(Mode::Read).as_of_now().value(statement, &[arg::text(site)], Row::text)
 }
 
 /// Returns the reason to pause a peer that `gundb run` serves, if there is one, and clears it.
 pub fn take_pause_of(peer: &str) -> Result<Option<String>> {
-    let found = as_owner(|| {
-        spi::with_latest_snapshot(|| {
-            spi::connect(|spi| {
-                let statement = "SELECT paused_reason FROM gundb.peer_state WHERE name = $1 AND role = '' AND paused_since IS NOT NULL";
-                let rows = spi.run(statement, &[arg::text(peer)], Mode::Read, 1)?;
-                Ok(rows.first().and_then(|row| row.text(1)))
-            })
-        })
-    })?;
+let statement = "SELECT paused_reason FROM gundb.peer_state WHERE name = $1 AND role = '' AND paused_since IS NOT NULL";
+                let found = Query::owner(Mode::Read).as_of_now().value(statement, &[arg::text(peer)], Row::text)?;
     if found.is_some() {
         resume_inbound_peer(&InboundPeer { name: peer.to_owned(), role: String::new() })?;
     }
@@ -482,9 +399,6 @@ pub fn delete_states(condition: &str, args: &[spi::Arg]) -> Result<bool> {
          SELECT FROM gone",
         peer_records()?
     );
-    changed_state(&statement, args)
+    Ok(Query::owner(Mode::Latest).count(&statement, args)? > 0)
 }
 
-fn changed_state(statement: &str, args: &[spi::Arg]) -> Result<bool> {
-    as_owner(|| spi::connect(|spi| Ok(!spi.run(statement, args, Mode::Latest, 0)?.is_empty())))
-}

@@ -1,8 +1,9 @@
 //! The place from which this database last exchanged events, and open sessions of copies of a site.
 
+use crate::catalog::query::{Query};
 use crate::catalog::Feature;
 use crate::error::{Result, internal};
-use crate::pg::spi::{self, Mode, Row, arg, as_owner};
+use crate::pg::spi::{self, Mode, Row, arg};
 use gundb_core::copy_detection::Location;
 use gundb_core::{Hlc, SiteId};
 use pgrx::pg_sys::{self, Datum};
@@ -28,7 +29,7 @@ pub fn recorded_place() -> Result<Option<Recorded>> {
         "SELECT system, timeline, database, directory, host, held_by, is_verified,
                 pg_catalog.floor(extract(epoch FROM since) * 1000)::bigint, {first} FROM gundb.place"
     );
-    super::private::ask(|spi| spi.run(&statement, &[], Mode::Read, 1)?.first().map(recorded).transpose())
+    Query::owner(Mode::Read).as_of_now().try_first(&statement, &[], recorded)
 }
 
 fn recorded(row: Row) -> Result<Recorded> {
@@ -65,8 +66,7 @@ pub enum PlaceDecision<'a> {
 pub fn record_place(place: &Location, first: &Location, decision: PlaceDecision<'_>) -> Result<()> {
     let is_verified = decision != PlaceDecision::Free { is_verified: false };
     let held_by = if let PlaceDecision::HeldBy(name) = decision { Some(name) } else { None };
-    super::private::change(
-        "INSERT INTO gundb.place AS p (system, timeline, database, directory, host, is_verified, held_by)
+    Query::owner(Mode::Write).run("INSERT INTO gundb.place AS p (system, timeline, database, directory, host, is_verified, held_by)
          VALUES ($1, $2, $3, $4, $5, $6, $7)
          ON CONFLICT (is_one) DO UPDATE
             SET system = excluded.system, timeline = excluded.timeline, database = excluded.database,
@@ -82,11 +82,10 @@ pub fn record_place(place: &Location, first: &Location, decision: PlaceDecision<
             arg::bool(is_verified),
             arg::text_or_null(held_by),
             arg::bool(decision == PlaceDecision::TakenOver),
-        ],
-    )?;
+        ])?;
     if Feature::Losses.is_installed() {
         let args = [arg::int8(first.timeline.into()), arg::text_or_null(first.directory.as_deref())];
-        super::private::change("UPDATE gundb.place SET (first_timeline, first_directory) = ($1, $2)", &args)?;
+        Query::owner(Mode::Write).run("UPDATE gundb.place SET (first_timeline, first_directory) = ($1, $2)", &args)?;
     }
     Ok(())
 }
@@ -98,30 +97,21 @@ pub fn last_parting(site: &SiteId) -> Result<Option<Hlc>> {
     let named =
         "SELECT pg_catalog.max(hlc) FROM gundb.definition WHERE type = 'SiteNamed' AND site = $1 AND key <> $1::text";
     let taken_over = "SELECT pg_catalog.floor(extract(epoch FROM since) * 1000)::bigint FROM gundb.place";
-    let (named, taken_over) = super::private::ask(|spi| {
-        let named = spi.run(named, &[arg::uuid(site.0.as_bytes())], Mode::Read, 1)?.first().and_then(|row| row.hlc(1));
-        let has_place = Feature::Place.is_installed();
-        let taken_over = if has_place { spi.run(taken_over, &[], Mode::Read, 1)?.first() } else { None };
-        Ok((named, taken_over.and_then(|row| row.int8(1))))
-    })?;
+    let (named, taken_over) = spi::with_latest_snapshot(|| {
+ let named = Query::owner(Mode::Read).value(named, &[arg::site(*site)], Row::hlc)?;
+ Ok((named, Query::owner(Mode::Read).needs(Feature::Place).value(taken_over, &[], Row::int8)?)) })?;
     Ok(named.max(taken_over.and_then(|ms| Hlc::new(ms as u64, u16::MAX))))
 }
 
 /// Returns the name of a database on this server.
 pub fn database_name(oid: u32) -> Result<Option<String>> {
-    spi::connect(|spi| {
-        let statement = "SELECT datname::text FROM pg_catalog.pg_database WHERE oid = $1";
-        Ok(spi.run(statement, &[arg::oid(oid.into())], Mode::Read, 1)?.first().and_then(|row| row.text(1)))
-    })
+    let statement = "SELECT datname::text FROM pg_catalog.pg_database WHERE oid = $1";
+        Query::caller(Mode::Read).value(statement, &[arg::oid(oid.into())], Row::text)
 }
 
 /// Deletes the recorded place, because this database is being restored from a dump.
 pub fn delete_place() -> Result<()> {
-    if Feature::Place.is_installed() {
-        super::private::change("DELETE FROM gundb.place", &[]).map(drop)
-    } else {
-        Ok(())
-    }
+Query::owner(Mode::Write).needs(Feature::Place).run("DELETE FROM gundb.place", &[])
 }
 
 /// Returns the processes in which other runs of a site have open sessions here, whichever side connected.
@@ -129,18 +119,10 @@ pub fn delete_place() -> Result<()> {
 /// A session is open while its process lives. Two cases are excluded: a reused process id, and a connection pool that
 /// keeps the process after the site has gone and resets it with DISCARD ALL.
 pub fn other_sessions(site: SiteId, run: u64) -> Result<Vec<i32>> {
-    as_owner(|| {
-        spi::connect(|spi| {
-            let rows = spi.run(
-                "SELECT a.pid::bigint FROM gundb.peer_state s
+    let statement = "SELECT a.pid::bigint FROM gundb.peer_state s
                    JOIN pg_catalog.pg_stat_activity a ON a.pid = s.pid AND a.backend_start <= s.last_contact
                   WHERE s.site = $1 AND s.run <> $2 AND s.state = 'connected'
-                    AND a.pid <> pg_catalog.pg_backend_pid() AND a.query <> 'DISCARD ALL'",
-                &[arg::uuid(site.0.as_bytes()), arg::of(pg_sys::INT8OID, Some(Datum::from(run as i64)))],
-                Mode::Latest,
-                0,
-            )?;
-            Ok(rows.iter().filter_map(|row| i32::try_from(row.int8(1)?).ok()).collect())
-        })
-    })
+                    AND a.pid <> pg_catalog.pg_backend_pid() AND a.query <> 'DISCARD ALL'";
+let args = [arg::site(site), arg::of(pg_sys::INT8OID, Some(Datum::from(run as i64)))];
+Query::owner(Mode::Latest).rows(statement, &args, |row| i32::try_from(row.int8(1)?).ok())
 }

@@ -1,5 +1,6 @@
 //! Statements on tables that only the extension's owner can access.
 
+use crate::catalog::query::{Query};
 use crate::error::Result;
 use crate::pg::spi::{self, Mode, Spi, as_owner};
 
@@ -10,5 +11,5 @@ pub(super) fn ask<T>(f: impl FnOnce(&Spi) -> Result<T>) -> Result<T> {
 
 /// Changes such tables. Returns the number of rows.
 pub(super) fn change(statement: &str, args: &[spi::Arg]) -> Result<usize> {
-    as_owner(|| spi::connect(|spi| Ok(spi.run(statement, args, Mode::Write, 0)?.len())))
+Query::owner(Mode::Write).count(statement, args)
 }

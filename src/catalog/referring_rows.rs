@@ -1,5 +1,6 @@
 //! Rows that refer to others by foreign keys. Values are passed as the texts that their types print and read.
 
+use crate::catalog::query::{Query, required};
 use crate::catalog::argument::texts;
 use crate::catalog::{key_index_of, quote_identifier, quote_literal, rows_label, table_label};
 use crate::error::{Result, internal};
@@ -130,13 +131,8 @@ fn foreign_keys(statement: &str, parent: Oid) -> Result<Vec<ForeignKey>> {
         };
         Some((row.oid(1)?, key))
     };
-    let mut found: Vec<(Oid, ForeignKey)> = spi::connect(|spi| {
-        Ok(spi
-            .run(statement, &[arg::oid(parent), arg::text(&rows_label(parent)?)], Mode::Read, 0)?
-            .iter()
-            .filter_map(of_row)
-            .collect())
-    })?;
+    let args = [arg::oid(parent), arg::text(&rows_label(parent)?)];
+let mut found = Query::caller(Mode::Read).rows(statement, &args, of_row)?;
     found.dedup_by(|(oid, key), (same, first)| {
         if oid == same {
             first.pairs.append(&mut key.pairs);
@@ -166,7 +162,7 @@ pub fn naming_columns(table: Oid) -> Result<Vec<NamingColumn>> {
             kind: row.text(4)?,
         })
     };
-    spi::connect(|spi| Ok(spi.run(&statement, &[arg::oid(table)], Mode::Read, 0)?.iter().filter_map(of_row).collect()))
+    Query::caller(Mode::Read).rows(&statement, &[arg::oid(table)], of_row)
 }
 
 /// Returns the values of the row with a key, if it exists. `label` is its table as FROM takes it.
@@ -177,7 +173,7 @@ pub fn values_of_row(label: &str, columns: &[NamingColumn], key: &Values) -> Res
         conditions.push(format!("c.{} = ${}::{}", quote_identifier(&column.name), args.len(), column.kind));
     }
     let statement = format!("SELECT {} FROM {label} c WHERE {}", select_list(columns), conditions.join(" AND "));
-    spi::connect_as_caller(|spi| Ok(spi.run(&statement, &args, Mode::Read, 1)?.first().map(|row| values(row, columns))))
+    Query::caller_with_own_path(Mode::Read).first(&statement, &args, |row| Some(values(row, columns)))
 }
 
 /// Returns the keys of the events in a history that have one of these texts as a property. The property is part of the
@@ -188,7 +184,7 @@ pub fn keys_with(history: Oid, property: &str, values: &BTreeSet<&str>, or_witho
     let statement =
         format!("SELECT DISTINCT key FROM ONLY {label} WHERE data->>{property} = ANY ($1){without} ORDER BY 1");
     let args = [texts(values.iter().copied().map(Some))];
-    spi::connect(|spi| Ok(spi.run(&statement, &args, Mode::Read, 0)?.iter().filter_map(|row| row.text(1)).collect()))
+    Query::caller(Mode::Read).filter_map(&statement, &args, |row| row.text(1))
 }
 
 /// Returns the properties that have a value in some event of a history.
@@ -199,7 +195,7 @@ pub fn properties_with(history: Oid, value: &str) -> Result<Vec<String>> {
         table_label(history)?
     );
     let args = [arg::text(value)];
-    spi::connect(|spi| Ok(spi.run(&statement, &args, Mode::Read, 0)?.iter().filter_map(|row| row.text(1)).collect()))
+    Query::caller(Mode::Read).rows(&statement, &args, |row| row.text(1))
 }
 
 /// Returns the columns that were added to a stream's table and may hold content: no times, flags or counted numbers.
@@ -211,7 +207,7 @@ pub fn added_columns(stream_table: Oid) -> Result<Vec<String>> {
            AND pg_get_serial_sequence(a.attrelid::regclass::text, a.attname) IS NULL
          ORDER BY a.attnum";
     let args = [arg::oid(stream_table)];
-    spi::connect(|spi| Ok(spi.run(statement, &args, Mode::Read, 0)?.iter().filter_map(|row| row.text(1)).collect()))
+    Query::caller(Mode::Read).rows(statement, &args, |row| row.text(1))
 }
 
 impl ForeignKey {
@@ -232,8 +228,7 @@ impl ForeignKey {
                AND (b.typnamespace <> 'pg_catalog'::regnamespace OR NOT l.collisdeterministic)";
         let column =
             [arg::text(self.parent_label.trim_start_matches("ONLY ")), arg::int8(pair.parent_place as i64 + 1)];
-        spi::connect(|spi| {
-            let Some(cast) = spi.run(cast, &column, Mode::Read, 1)?.first().and_then(|row| row.text(1)) else {
+        let Some(cast) = Query::caller(Mode::Read).value(cast, &column, Row::text)? else {
                 return Ok(BTreeMap::new());
             };
             let statement = format!(
@@ -243,12 +238,7 @@ impl ForeignKey {
                 pair.parent_equals
             );
             let args = [texts(values.iter().copied().map(Some)), arg::text(property)];
-            Ok(spi
-                .run(&statement, &args, Mode::Read, 0)?
-                .iter()
-                .filter_map(|row| row.text(1).zip(row.text(2)))
-                .collect())
-        })
+            Query::caller(Mode::Read).collect(&statement, &args, |row| row.text(1).zip(row.text(2)))
     }
 
     /// Returns true if rows that refer outlive their parent.
@@ -264,11 +254,9 @@ impl ForeignKey {
             select_list(columns),
             self.child_label
         );
-        let of_row = |row: Row| Some((row.text(1)?, values(row, columns)));
-        spi::connect(|spi| {
-            Ok(spi.run(&statement, &args, Mode::Read, rows_max as i64)?.iter().filter_map(of_row).collect())
-        })
-    }
+        let of_row = |row: Row| required(row.text(1), &statement).map(|identity| (identity, values(row, columns)));
+ Query::caller(Mode::Read).with_rows(&statement, &args, rows_max as i64, |rows| rows.iter().map(of_row).collect())
+}
 
     /// Returns the indexes of those missing parents to which rows refer. Of the parents only some values are known. If
     /// the foreign key needs others too, any row without a parent that agrees in the known ones counts. Call it
@@ -310,7 +298,7 @@ impl ForeignKey {
             None => format!("DELETE FROM {child} c"),
         };
         let statement = format!("{change} WHERE EXISTS (SELECT FROM {source} WHERE {condition})");
-        spi::connect_as_caller(|spi| spi.run(&statement, &args, Mode::Write, 0).map(drop))
+        Query::caller_with_own_path(Mode::Write).run(&statement, &args)
     }
 }
 
@@ -330,7 +318,7 @@ fn matching(pairs: &[ColumnPair], parents: &[Values]) -> (String, String, Vec<Ar
 /// Runs a statement that returns numbers of parents.
 fn indexes(statement: &str, args: &[Arg]) -> Result<Vec<usize>> {
     let index = |row: Row| Some(row.int8(1)? as usize - 1);
-    spi::connect(|spi| Ok(spi.run(statement, args, Mode::Read, 0)?.iter().filter_map(index).collect()))
+    Query::caller(Mode::Read).rows(statement, args, index)
 }
 
 /// Returns the identity of a row `c`, and these columns.

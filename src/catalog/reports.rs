@@ -1,14 +1,12 @@
 //! Reports of other sites (`gundb.report`), and the facts of this site's own.
 
-use super::private::{ask, change};
-use crate::catalog::{Feature, read_unlogged};
+use crate::catalog::query::{Query};
+use crate::catalog::{Feature};
 use crate::error::{Result, internal};
-use crate::pg::datum::varlena;
 use crate::pg::spi::{Mode, Row, arg};
 use crate::state::unwritten::{self, REPORT_BYTES_MAX, REPORTS};
 use gundb_core::SiteId;
 use gundb_core::report::{CURRENT_MS, HeldReport, KEPT_MS, Link, Report, is_before};
-use pgrx::pg_sys;
 use serde::de::DeserializeOwned;
 use std::collections::BTreeSet;
 use uuid::Uuid;
@@ -31,11 +29,11 @@ fn stored_reports(site: Option<SiteId>) -> Result<Vec<HeldReport>> {
                        FROM gundb.report WHERE site BETWEEN $1 AND $2";
     let (first, last) = site.map_or((Uuid::nil(), Uuid::max()), |site| (site.0, site.0));
     let of_row = |row: Row| {
-        let (site, made_ms) = (SiteId(Uuid::from_bytes(row.uuid(1)?)), row.int8(4)?.try_into().ok()?);
+        let (site, made_ms) = (row.site(1)?, row.int8(4)?.try_into().ok()?);
         Some(HeldReport { site, bytes: row.bytes(2)?, credentials: row.bytes(3)?, made_ms, is_verified: row.bool(5)? })
     };
     let args = [arg::uuid(first.as_bytes()), arg::uuid(last.as_bytes())];
-    read_unlogged(|| ask(|spi| Ok(spi.run(statement, &args, Mode::Read, 0)?.iter().filter_map(of_row).collect())))
+    Query::owner(Mode::Read).as_of_now().unlogged().filter_map(statement, &args, of_row)
 }
 
 /// Keeps reports. Returns true if one of them tells of a change in its site's condition.
@@ -72,13 +70,13 @@ fn refresh(stored: &HeldReport, HeldReport { bytes: report, credentials, made_ms
 fn store_reports(reports: &[&HeldReport]) -> Result<()> {
     let statement = "INSERT INTO gundb.report VALUES ($1, $2, $3, to_timestamp($4 / 1000.0), $5)
                          ON CONFLICT (site) DO UPDATE SET report = $2, credentials = $3, made = excluded.made, is_verified = $5";
-    let bytea = |bytes: &[u8]| arg::of(pg_sys::BYTEAOID, Some(varlena(bytes)));
+    let bytea = |bytes: &[u8]| arg::bytea(bytes);
     for HeldReport { site, bytes, credentials, made_ms, is_verified } in reports {
-        let (site, made) = (arg::uuid(site.0.as_bytes()), arg::int8(made_ms.cast_signed()));
-        change(statement, &[site, bytea(bytes), bytea(credentials), made, arg::bool(*is_verified)])?;
+        let (site, made) = (arg::site(site), arg::int8(made_ms.cast_signed()));
+        Query::owner(Mode::Write).run(statement, &[site, bytea(bytes), bytea(credentials), made, arg::bool(*is_verified)])?;
     }
     let statement = "DELETE FROM gundb.report WHERE made < now() - $1 * interval '1 ms'";
-    change(statement, &[arg::int8(KEPT_MS.cast_signed())]).map(drop)
+    Query::owner(Mode::Write).run(statement, &[arg::int8(KEPT_MS.cast_signed())])
 }
 
 /// Tables that [`links`] reads without a function that gives up on a lock.
@@ -134,7 +132,7 @@ pub fn links() -> Result<Vec<Link>> {
 
 fn rows_as<T: DeserializeOwned>(query: &str) -> Result<Vec<T>> {
     let statement = format!("SELECT coalesce(json_agg(r), '[]')::text FROM ({query}) r");
-    let json = ask(|spi| Ok(spi.run(&statement, &[], Mode::Read, 1)?.first().and_then(|row| row.text(1))))?;
+    let json = Query::owner(Mode::Read).as_of_now().value(&statement, &[], Row::text)?;
     serde_json::from_str(&json.unwrap_or_default()).map_err(|why| internal(format!("cannot make a report: {why}")))
 }
 

@@ -1,10 +1,10 @@
 //! The events of the stream `gundb_schema`, and the reports of sites about them.
 
+use crate::catalog::query::{Query};
 use crate::catalog::staged::by_index;
-use crate::catalog::tracked_schemas::select;
-use crate::catalog::{self, QualifiedName, StreamKind};
+use crate::catalog::{self, QualifiedName, StreamKind, Feature};
 use crate::error::{Error, Result, state};
-use crate::pg::spi::{self, Mode, Row, arg, as_owner, as_table_owner};
+use crate::pg::spi::{self, Mode, Row, arg, as_owner};
 use gundb_core::forget::HASH;
 use gundb_core::migration::SCHEMA_REPORTED;
 use gundb_core::sync::filter::SCHEMA_STREAM;
@@ -36,7 +36,7 @@ pub fn signed_heads() -> Result<Vec<SignedHead>> {
     read("site, meta->>'head', meta->>'signature', meta ? $1, is_waiting", "true", &[HASH], |row| {
         let text = |column| row.text(column).filter(|_| row.bool(4) == Some(false)).unwrap_or_default();
         Some(SignedHead {
-            site: SiteId(Uuid::from_bytes(row.uuid(1)?)),
+            site: row.site(1)?,
             head: text(2),
             signature: text(3),
             is_waiting: row.bool(5)?,
@@ -53,15 +53,15 @@ pub fn bodies_of_entry(id: Uuid) -> Result<Vec<String>> {
 fn read<T>(columns: &str, condition: &str, texts: &[&str], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
     let Some(table) = schema_stream()? else { return Ok(Vec::new()) };
     let args = Vec::from_iter(texts.iter().map(|text| arg::text(text)));
-    let from = |events: &str| select(&format!("SELECT {columns} FROM ({events}) e WHERE {condition}"), &args, &of_row);
+    let from = |query: Query, events: &str| query.filter_map(&format!("SELECT {columns} FROM ({events}) e WHERE {condition}"), &args, &of_row);
     let waiting = format!(
         "SELECT s.site, e.id, e.data::jsonb, e.meta::jsonb, true AS is_waiting FROM {WAITING}
           WHERE s.document->'events' @> '[{{\"type\": \"{STEP_REPLACED}\"}}]' AND e.type = '{STEP_REPLACED}' OFFSET 0"
     );
     let held = format!("SELECT *, false AS is_waiting FROM ONLY {}", catalog::table_label(table)?);
     // In this order, an event that is stored meanwhile is not missed.
-    let mut found = by_index(|| from(&waiting))?;
-    found.extend(as_table_owner(table, || from(&held))?);
+    let mut found = by_index(|| from(Query::owner(Mode::Latest), &waiting))?;
+    found.extend(from(Query::table_owner(table, Mode::Latest), &held)?);
     Ok(found)
 }
 
@@ -71,7 +71,7 @@ pub fn is_revocation_waiting(site: SiteId) -> Result<bool> {
         "SELECT FROM {WAITING}
           WHERE s.document->'events' @> '[{{\"type\": \"SiteRevoked\"}}]' AND e.type = 'SiteRevoked' AND strpos(e.data, $1) > 0"
     );
-    Ok(!by_index(|| select(&statement, &[arg::text(&site.to_string())], |_| Some(())))?.is_empty())
+    Ok(by_index(|| Query::owner(Mode::Latest).count(&statement, &[arg::text(&site.to_string())]))? > 0)
 }
 
 /// Returns the greatest stamp of the first waiting transaction that has a step.
@@ -79,7 +79,7 @@ pub fn first_waiting_step() -> Result<Option<Hlc>> {
     let statement = format!(
         "SELECT greatest FROM gundb.staged WHERE document->'events' @> '[{{\"type\": \"{STEP_MADE}\"}}]' ORDER BY 1 LIMIT 1"
     );
-    Ok(by_index(|| select(&statement, &[], |row| row.hlc(1)))?.pop())
+    Ok(by_index(|| Query::owner(Mode::Latest).rows(&statement, &[], |row| row.hlc(1)))?.pop())
 }
 
 /// Returns the stamp and the epoch of the first event of a site that has an entry.
@@ -90,8 +90,8 @@ pub fn event_of_entry(id: Uuid, site: SiteId) -> Result<Option<(Hlc, Epoch)>> {
         format!("SELECT hlc, lane, epoch FROM ONLY {label} WHERE id = $1 AND site = $2 ORDER BY hlc LIMIT 1");
     let event =
         |row: Row| Some((row.hlc(1)?, Epoch { site, run: row.lane(2)?.run(), number: row.int8(3)?.unsigned_abs() }));
-    let args = [arg::uuid(id.as_bytes()), arg::uuid(site.0.as_bytes())];
-    Ok(as_table_owner(table, || select(&statement, &args, event))?.pop())
+    let args = [arg::uuid(id.as_bytes()), arg::site(site)];
+    Ok(Query::table_owner(table, Mode::Latest).rows(&statement, &args, event)?.pop())
 }
 
 /// Returns the times at which sites first reported the step with this number, or a later one.
@@ -99,14 +99,13 @@ pub fn first_reports_of(step: u32) -> Result<Vec<(SiteId, Hlc)>> {
     let statement = "SELECT DISTINCT ON (site) site, hlc FROM gundb.definition
                       WHERE key = $1 AND type = $2 AND data->'position'->'number' >= to_jsonb($3) ORDER BY site, hlc";
     let args = [arg::text(SCHEMA_STREAM), arg::text(SCHEMA_REPORTED), arg::int8(step.into())];
-    as_owner(|| select(statement, &args, |row| Some((SiteId(Uuid::from_bytes(row.uuid(1)?)), row.hlc(2)?))))
+    Query::owner(Mode::Latest).rows(statement, &args, |row| Some((row.site(1)?, row.hlc(2)?)))
 }
 
 /// Returns true if any site has reported on steps.
 pub fn has_schema_reports() -> Result<bool> {
     let statement = "SELECT FROM gundb.definition WHERE key = $1 AND type = $2 LIMIT 1";
-    let any = |_| as_owner(|| select(statement, &[SCHEMA_STREAM, SCHEMA_REPORTED].map(arg::text), |_| Some(())));
-    Ok(!catalog::system_table()?.map_or(Ok(Vec::new()), any)?.is_empty())
+    Ok(Query::owner(Mode::Latest).needs(Feature::Definitions).count(statement, &[SCHEMA_STREAM, SCHEMA_REPORTED].map(arg::text))? > 0)
 }
 
 /// Appends an entry. The stream's table is made like a history, which only the extension's owner may use.
@@ -131,25 +130,24 @@ pub fn append_entry(kind: &str, id: Uuid, head: &str, signature: &str, body: &st
         spi::with_latest_snapshot(|| catalog::table_label(table))?
     );
     let args = [&id.to_string(), kind, head, signature, body].map(arg::text);
-    as_table_owner(table, || spi::connect(|spi| spi.run(&statement, &args, Mode::Write, 0).map(drop)))
+    Query::table_owner(table, Mode::Write).run(&statement, &args)
 }
 
 /// Returns the stamp and the data of each site's last report.
 pub fn schema_reports() -> Result<Vec<(SiteId, Hlc, String)>> {
     let statement = "SELECT DISTINCT ON (site) site, hlc, data::text FROM gundb.definition
                       WHERE key = $1 AND type = $2 ORDER BY site, hlc DESC";
-    let report = |row: Row| Some((SiteId(Uuid::from_bytes(row.uuid(1)?)), row.hlc(2)?, row.text(3)?));
-    let all = |_| as_owner(|| select(statement, &[SCHEMA_STREAM, SCHEMA_REPORTED].map(arg::text), report));
-    catalog::system_table()?.map_or(Ok(Vec::new()), all)
+    let report = |row: Row| Some((row.site(1)?, row.hlc(2)?, row.text(3)?));
+    Query::owner(Mode::Latest).needs(Feature::Definitions).rows(statement, &[SCHEMA_STREAM, SCHEMA_REPORTED].map(arg::text), report)
 }
 
 /// Returns the events that each peer is known to hold.
 pub fn clocks_of_peers() -> Result<Vec<Clock>> {
-    catalog::read_unlogged(|| select("SELECT holds FROM gundb.peer_state", &[], |row| row.clock(1).ok()?))
+    Query::owner(Mode::Latest).unlogged().filter_map("SELECT holds FROM gundb.peer_state", &[], |row| row.clock(1).ok()?)
 }
 
 /// Like [`clocks_of_peers`], for those that may bring this site its own events.
 pub fn clocks_of_trusted_peers() -> Result<Vec<Clock>> {
     let statement = "SELECT s.holds FROM gundb.peer_state s JOIN gundb.peer p USING (name) WHERE p.accept = 'any'";
-    catalog::read_unlogged(|| select(statement, &[], |row| row.clock(1).ok()?))
+    Query::owner(Mode::Latest).unlogged().filter_map(statement, &[], |row| row.clock(1).ok()?)
 }

@@ -1,9 +1,10 @@
 //! The application's objects, as the steps of a schema see them.
 
+use crate::catalog::query::{Query};
 use crate::catalog::argument::texts;
-use crate::catalog::tracked_schemas::{IS_PLAIN_TABLE, select};
+use crate::catalog::tracked_schemas::{IS_PLAIN_TABLE};
 use crate::error::Result;
-use crate::pg::spi::arg;
+use crate::pg::spi::{arg, Mode};
 use crate::state::step::ShapedTable;
 use gundb_core::migration::Shapes;
 use pgrx::pg_sys::Oid;
@@ -27,7 +28,7 @@ pub fn shaped_tables() -> Result<Vec<ShapedTable>> {
                 concat((SELECT nullif(nspname, 'public') || '.' FROM pg_namespace WHERE oid = c.relnamespace), c.relname)
            FROM pg_class c WHERE {IS_PLAIN_TABLE} AND {IS_OF_APPLICATION}"
     );
-    select(&statement, &[], |row| {
+    Query::caller(Mode::Latest).filter_map(&statement, &[], |row| {
         let lines = row.text_array(3).filter(|lines| !lines.is_empty())?;
         Some(ShapedTable {
             oid: row.oid(1)?,
@@ -48,7 +49,7 @@ pub fn changed_by_others(before: &[ShapedTable], after: &[ShapedTable]) -> Resul
     let statement = "SELECT oid FROM unnest($1) oid GROUP BY 1 HAVING count(*) = 1
                      EXCEPT SELECT relation FROM pg_lock_status() WHERE pid = pg_backend_pid()";
     let tables = before.iter().chain(after).map(|table| Some(table.oid.into()));
-    select(statement, &[arg::array(pgrx::pg_sys::OIDOID, tables)], |row| row.oid(1))
+    Query::caller(Mode::Latest).rows(statement, &[arg::array(pgrx::pg_sys::OIDOID, tables)], |row| row.oid(1))
 }
 
 /// The facts that say whether DDL about a relation is shared.
@@ -79,7 +80,7 @@ pub fn relation_facts(relation: Oid) -> Result<Option<RelationFacts>> {
                       i.indrelid::regclass || E'\\tindex ', c.oid::regclass)
           FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace LEFT JOIN pg_index i ON i.indexrelid = c.oid
          WHERE c.oid = $1";
-    let mut found = select(statement, &[arg::oid(relation)], |row| {
+    let mut found = Query::caller(Mode::Latest).rows(statement, &[arg::oid(relation)], |row| {
         Some(RelationFacts {
             schema: row.text(1)?,
             name: row.text(2)?,
@@ -97,7 +98,7 @@ pub fn relation_facts(relation: Oid) -> Result<Option<RelationFacts>> {
 
 /// Returns the name of a function among the [objects](super::schema_objects).
 pub fn function_object(function: Oid) -> Result<String> {
-    let names = select("SELECT 'function ' || $1::regprocedure", &[arg::oid(function)], |row| row.text(1))?;
+    let names = Query::caller(Mode::Latest).rows("SELECT 'function ' || $1::regprocedure", &[arg::oid(function)], |row| row.text(1))?;
     Ok(names.concat())
 }
 
@@ -127,28 +128,28 @@ pub fn touched_since(objects: &BTreeSet<String>, command: u32) -> Result<Vec<Tou
                        ) t (writer, command, is_replaced)
          WHERE age(t.writer) <= 0 AND t.command::text::bigint >= $2 GROUP BY 1 ORDER BY 1";
     let args = [texts(objects.iter().map(|name| Some(name.as_str()))), arg::int8(command.into())];
-    select(statement, &args, |row| Some(Touched { object: row.text(1)?, is_replaced: row.bool(2)? }))
+    Query::caller(Mode::Latest).rows(statement, &args, |row| Some(Touched { object: row.text(1)?, is_replaced: row.bool(2)? }))
 }
 
 pub fn has_extension(name: &str) -> Result<bool> {
-    Ok(!select("SELECT FROM pg_extension WHERE extname = $1", &[arg::text(name)], |_| Some(()))?.is_empty())
+    Ok(Query::caller(Mode::Latest).count("SELECT FROM pg_extension WHERE extname = $1", &[arg::text(name)])? > 0)
 }
 
 /// Returns the qualified names of all materialized views.
 pub fn materialized_views() -> Result<Vec<String>> {
-    select("SELECT oid::regclass::text FROM pg_class WHERE relkind = 'm'", &[], |row| row.text(1))
+    Query::caller(Mode::Latest).rows("SELECT oid::regclass::text FROM pg_class WHERE relkind = 'm'", &[], |row| row.text(1))
 }
 
 /// Returns the caller's materialized views that have never been filled, in the order of their creation.
 pub fn empty_materialized_views() -> Result<Vec<String>> {
     let statement = "SELECT c.oid::regclass::text FROM pg_class c
                       WHERE c.relkind = 'm' AND NOT c.relispopulated AND pg_has_role(c.relowner, 'USAGE') ORDER BY c.oid";
-    select(statement, &[], |row| row.text(1))
+    Query::caller(Mode::Latest).rows(statement, &[], |row| row.text(1))
 }
 
 /// Lets the tables of a schema join, or begins them if this site does that. Returns the refusals.
 pub fn track_whole_schema(schema: &str) -> Result<Vec<String>> {
     let statement = "SELECT format('table %s is not shared: %s', \"table\", why)
                        FROM gundb.track_schema($1, begins => false) WHERE result = 'refused'";
-    select(statement, &[arg::text(schema)], |row| row.text(1))
+    Query::caller(Mode::Latest).rows(statement, &[arg::text(schema)], |row| row.text(1))
 }

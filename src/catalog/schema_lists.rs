@@ -1,11 +1,12 @@
 //! The tables in which frameworks list the migrations that have run.
 
+use crate::catalog::query::{Query};
 use crate::catalog::schema_facts::IS_OF_APPLICATION;
-use crate::catalog::tracked_schemas::{IS_PLAIN_TABLE, select};
+use crate::catalog::tracked_schemas::{IS_PLAIN_TABLE};
 use crate::catalog::{is_tracked, quote_literal};
 use crate::error::Result;
 use crate::pg::guc::{GucGuard, ReplicaRole};
-use crate::pg::spi::{self, Mode, arg, as_table_owner};
+use crate::pg::spi::{Mode, arg};
 use gundb_core::migration::lists::{ListChange, as_list};
 use pgrx::pg_sys::Oid;
 use std::collections::BTreeMap;
@@ -17,7 +18,7 @@ const IS_LIST: &str = "
 
 pub fn is_migration_list(table: Oid) -> Result<bool> {
     let statement = format!("SELECT FROM pg_class c WHERE c.oid = $1 AND {IS_LIST}");
-    Ok(!select(&statement, &[arg::oid(table)], |_| Some(()))?.is_empty())
+    Ok(Query::caller(Mode::Latest).count(&statement, &[arg::oid(table)])? > 0)
 }
 
 /// Returns the rows of the caller's lists as JSON, by the names of their tables.
@@ -28,10 +29,10 @@ pub fn migration_lists() -> Result<BTreeMap<String, String>> {
     );
     let _zone = GucGuard::new(c"TimeZone", c"UTC");
     let mut lists = BTreeMap::new();
-    for (table, label) in select(&statement, &[], |row| row.oid(1).zip(row.text(2)))? {
+    for (table, label) in Query::caller(Mode::Latest).rows(&statement, &[], |row| row.oid(1).zip(row.text(2)))? {
         if !is_tracked(table)? {
             let rows = format!("SELECT coalesce(jsonb_agg(t.* ORDER BY to_jsonb(t.*)), '[]')::text FROM {label} t");
-            let rows = as_table_owner(table, || select(&rows, &[], |row| row.text(1)))?.pop();
+            let rows = Query::table_owner(table, Mode::Latest).rows(&rows, &[], |row| row.text(1))?.pop();
             lists.extend(rows.map(|rows| (label, rows)));
         }
     }
@@ -59,7 +60,7 @@ fn write_list(name: &str, condition: &str, rows: &str) -> Result<Option<i64>> {
     let sequences = "SELECT format('SELECT setval(%L, max(%I)) FROM %s', s, a.attname, $1)
                        FROM pg_attribute a, pg_get_serial_sequence($1, a.attname) s
                       WHERE a.attrelid = $1::regclass AND a.attnum > 0 AND NOT a.attisdropped AND s IS NOT NULL";
-    let Some(label) = select("SELECT to_regclass($1)::text", &[arg::text(name)], |row| row.text(1))?.pop() else {
+    let Some(label) = Query::caller(Mode::Latest).filter_map("SELECT to_regclass($1)::text", &[arg::text(name)], |row| row.text(1))?.pop() else {
         return Ok(None);
     };
     let rows = format!("jsonb_populate_recordset(NULL::{label}, {})", quote_literal(rows));
@@ -67,12 +68,10 @@ fn write_list(name: &str, condition: &str, rows: &str) -> Result<Option<i64>> {
         format!("DELETE FROM {label} t WHERE {condition}"),
         format!("INSERT INTO {label} OVERRIDING SYSTEM VALUE SELECT * FROM {rows}"),
     ];
-    statements.extend(select(sequences, &[arg::text(&label)], |row| row.text(1))?);
+    statements.extend(Query::caller(Mode::Latest).filter_map(sequences, &[arg::text(&label)], |row| row.text(1))?);
     let _zone = GucGuard::new(c"TimeZone", c"UTC");
     // As for other rows that arrive: a foreign key may lead to a table that has yet to get its rows.
     let _replica = ReplicaRole::assume();
-    spi::connect(|spi| {
-        statements.iter().try_for_each(|statement| spi.run_once(statement, Mode::Write).map(drop))?;
-        Ok(spi.run_once(&format!("SELECT count(*) FROM {label}"), Mode::Write)?.first().and_then(|row| row.int8(1)))
-    })
+    Query::caller(Mode::Write).run_all_once(statements)?;
+Ok(Query::caller(Mode::Write).rows_once(&format!("SELECT count(*) FROM {label}"), |row| row.int8(1))?.pop())
 }

@@ -1,9 +1,9 @@
 //! The notes in `gundb.schema_note`: whom this site follows, and how far it has got.
 
+use crate::catalog::query::{Query};
 use crate::catalog::Feature;
-use crate::catalog::tracked_schemas::select;
 use crate::error::{Result, internal};
-use crate::pg::spi::{arg, as_owner};
+use crate::pg::spi::{arg, Mode};
 use gundb_core::migration::Position;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -40,7 +40,7 @@ pub trait SchemaNote: Serialize + DeserializeOwned {
 
 fn run(statement: &str, texts: &[&str]) -> Result<Option<String>> {
     let args = Vec::from_iter(texts.iter().map(|text| arg::text(text)));
-    Ok(as_owner(|| select(statement, &args, |row| row.text(1)))?.pop())
+    Ok(Query::owner(Mode::Latest).rows(statement, &args, |row| row.text(1))?.pop())
 }
 
 pub fn to_json(value: &impl Serialize) -> Result<String> {

@@ -2,11 +2,11 @@
 //!
 //! Must hold: reading them waits for no lock. Two transactions that each alter a table would otherwise deadlock.
 
+use crate::catalog::query::{Query};
 use crate::catalog::schema_roles::trusted_roles_query;
-use crate::catalog::tracked_schemas::select;
 use crate::error::Result;
 use crate::pg::guc::GucGuard;
-use crate::pg::spi::as_owner;
+use crate::pg::spi::{as_owner, Mode};
 use gundb_core::migration::objects::{Fact, Objects};
 
 /// The objects of the application. Partitions, also detached ones, and sequences are each site's own.
@@ -122,7 +122,7 @@ pub fn schema_objects() -> Result<Objects> {
     let _strings = GucGuard::new(c"standard_conforming_strings", c"on");
     let _jit = GucGuard::new(c"jit", c"off");
     let read = || {
-        select(&statement, &[], |row| {
+        Query::caller(Mode::Latest).rows(&statement, &[], |row| {
             let (flags, is_foreign) = (row.text(2)?, row.bool(5) == Some(true));
             Some((row.text(1)?, Fact { flags, text: row.text(3), role: row.text(4), is_optional: false, is_foreign }))
         })

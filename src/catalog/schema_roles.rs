@@ -1,10 +1,10 @@
 //! The roles that may make the steps of a schema, and run them.
 
+use crate::catalog::query::{Query};
 use crate::catalog::text_array_arg;
-use crate::catalog::tracked_schemas::select;
 use crate::error::Result;
 use crate::pg::roles_in_ddl::Revocation;
-use crate::pg::spi::{Row, arg};
+use crate::pg::spi::{Row, arg, Mode};
 use pgrx::pg_sys::Oid;
 use std::collections::BTreeSet;
 
@@ -18,7 +18,7 @@ const OWNERS: &str = "
     TABLE owner UNION ALL SELECT datdba FROM pg_database WHERE datname = current_database() AND NOT EXISTS (TABLE owner)";
 
 pub fn schema_owners() -> Result<Vec<String>> {
-    select(&format!("SELECT pg_get_userbyid(oid)::text FROM ({OWNERS}) o ORDER BY 1"), &[], |row| row.text(1))
+    Query::caller(Mode::Latest).rows(&format!("SELECT pg_get_userbyid(oid)::text FROM ({OWNERS}) o ORDER BY 1"), &[], |row| row.text(1))
 }
 
 /// Returns the query for the oids of the roles that have the rights of one of the [`schema_owners`].
@@ -31,13 +31,13 @@ pub(super) fn trusted_roles_query() -> String {
 
 pub fn trusted_roles() -> Result<Vec<String>> {
     let statement = format!("SELECT pg_get_userbyid(oid)::text FROM ({}) r ORDER BY 1", trusted_roles_query());
-    select(&statement, &[], |row| row.text(1))
+    Query::caller(Mode::Latest).rows(&statement, &[], |row| row.text(1))
 }
 
 /// Returns all other roles.
 pub fn lesser_roles() -> Result<BTreeSet<String>> {
     let statement = format!("SELECT rolname::text FROM pg_roles WHERE oid NOT IN ({})", trusted_roles_query());
-    Ok(select(&statement, &[], |row| row.text(1))?.into_iter().collect())
+    Query::caller(Mode::Latest).collect(&statement, &[], |row| row.text(1))
 }
 
 /// Returns false if an object of another role still has a privilege that a REVOKE was to take away.
@@ -51,19 +51,19 @@ pub fn is_revoked(Revocation { objects, grantees, privileges }: &Revocation) -> 
            AND CASE a.grantee WHEN 0 THEN 'public' ELSE pg_get_userbyid(a.grantee)::text END = ANY ($2)";
     let objects = arg::array(pgrx::pg_sys::OIDOID, objects.iter().map(|object| Some((*object).into())));
     let args = [objects, text_array_arg(Some(grantees)), text_array_arg(Some(privileges))];
-    Ok(select(statement, &args, |_| Some(()))?.is_empty())
+    Ok(Query::caller(Mode::Latest).count(statement, &args)? == 0)
 }
 
 /// Returns true if the caller has the rights of all [`schema_owners`].
 pub fn owns_schema() -> Result<bool> {
-    Ok(select(&format!("SELECT FROM ({OWNERS}) o WHERE NOT pg_has_role(oid, 'USAGE')"), &[], |_| Some(()))?.is_empty())
+    Ok(Query::caller(Mode::Latest).count(&format!("SELECT FROM ({OWNERS}) o WHERE NOT pg_has_role(oid, 'USAGE')"), &[])? == 0)
 }
 
 /// Returns a tracked table if the role owns none of them.
 pub fn tracked_table_not_of(role: &str) -> Result<Option<String>> {
     let statement = "SELECT min(c.oid::regclass::text) FROM pg_trigger t JOIN pg_class c ON c.oid = t.tgrelid
                       WHERE t.tgfoid = 'gundb.track'::regproc HAVING NOT bool_or(pg_has_role($1::name, c.relowner, 'USAGE'))";
-    Ok(select(statement, &[arg::text(role)], |row| row.text(1))?.pop())
+    Ok(Query::caller(Mode::Latest).rows(statement, &[arg::text(role)], |row| row.text(1))?.pop())
 }
 
 /// The role under which statements run.
@@ -74,7 +74,7 @@ pub struct CurrentRole {
 
 pub fn current_role() -> Result<CurrentRole> {
     let statement = "SELECT rolname::text, rolsuper FROM pg_roles WHERE rolname = current_user";
-    let mut found = select(statement, &[], |row| row.text(1).zip(row.bool(2)))?;
+    let mut found = Query::caller(Mode::Latest).rows(statement, &[], |row| row.text(1).zip(row.bool(2)))?;
     let (name, is_superuser) = found.pop().unwrap_or_default();
     Ok(CurrentRole { name, is_superuser })
 }
@@ -106,11 +106,11 @@ pub fn confined_role(name: &str) -> Result<core::result::Result<Oid, String>> {
                             THEN 'may not connect to this database' END)
           FROM pg_roles o WHERE o.rolname = $1";
     let verdict = |row: Row| row.text(2).map(Err).or_else(|| row.oid(1).map(Ok));
-    let verdict = select(statement, &[arg::text(name)], verdict)?.pop().unwrap_or(Err("does not exist".to_owned()));
+    let verdict = Query::caller(Mode::Latest).rows(statement, &[arg::text(name)], verdict)?.pop().unwrap_or(Err("does not exist".to_owned()));
     Ok(verdict.map_err(|why| format!("role \"{name}\" {why}")))
 }
 
 /// Lets a role call the functions that scripts use, such as `once` and `track_schema`.
 pub fn grant_admin(role: &str) -> Result<()> {
-    select("SELECT FROM gundb.grant_admin($1::name)", &[arg::text(role)], |_| Some(())).map(drop)
+    Query::caller(Mode::Latest).run("SELECT FROM gundb.grant_admin($1::name)", &[arg::text(role)])
 }

@@ -1,10 +1,10 @@
 //! The children of tables with scopes: their column, their triggers and their parents.
 
-use crate::catalog::tracked_schemas::select;
+use crate::catalog::query::{Query};
 use crate::catalog::{quote_identifier, rows_label, table_label};
 use crate::error::Result;
 use crate::pg::activity::is_own_transaction;
-use crate::pg::spi::{self, Arg, Mode, arg, as_table_owner};
+use crate::pg::spi::{self, Arg, Mode, arg, Row};
 use pgrx::pg_sys::Oid;
 
 /// The column in which a child has its parent's scope.
@@ -16,10 +16,11 @@ const TRIGGERS: [&str; 3] = [SCOPE_TRIGGER, "gundb_scope_inserted", "gundb_scope
 
 pub fn add_scope_column(child: Oid) -> Result<()> {
     let statement = "SELECT FROM pg_attribute WHERE attrelid = $1 AND attname = $2";
-    if !select(statement, &[arg::oid(child), arg::text(SCOPE_COLUMN)], |_| Some(()))?.is_empty() {
+    if Query::caller(Mode::Latest).count(statement, &[arg::oid(child), arg::text(SCOPE_COLUMN)])? > 0 {
         return Ok(());
     }
-    as_table_owner(child, || change(&[format!("ALTER TABLE {} ADD {SCOPE_COLUMN} text", table_label(child)?)]))
+    let statement = format!("ALTER TABLE {} ADD {SCOPE_COLUMN} text", table_label(child)?);
+Query::table_owner(child, Mode::Write).run_once(&statement)
 }
 
 pub fn create_scope_triggers(child: Oid) -> Result<()> {
@@ -44,18 +45,18 @@ pub fn create_scope_triggers(child: Oid) -> Result<()> {
         deferred(updated, "UPDATE", &format!("AND NOT ({is_moved})")),
         format!("ALTER TABLE {label} {}", TRIGGERS.map(|name| format!("ENABLE ALWAYS TRIGGER {name}")).join(", ")),
     ];
-    as_table_owner(child, || change(&statements))
+    Query::table_owner(child, Mode::Write).run_all_once(statements)
 }
 
 pub(super) fn drop_scope_triggers(table: Oid) -> Result<()> {
     let label = table_label(table)?;
     let drop = |name| format!("DROP TRIGGER {name} ON {label}");
-    if has_scope_triggers(table)? { change(&TRIGGERS.map(drop)) } else { Ok(()) }
+    if has_scope_triggers(table)? { Query::caller(Mode::Write).run_all_once(TRIGGERS.map(drop)) } else { Ok(()) }
 }
 
 fn has_scope_triggers(table: Oid) -> Result<bool> {
     let statement = "SELECT FROM pg_trigger WHERE tgrelid = $1 AND tgname = $2";
-    Ok(!select(statement, &[arg::oid(table), arg::text(SCOPE_TRIGGER)], |_| Some(()))?.is_empty())
+    Ok(Query::caller(Mode::Latest).count(statement, &[arg::oid(table), arg::text(SCOPE_TRIGGER)])? > 0)
 }
 
 /// The columns by which a table refers to another.
@@ -76,7 +77,7 @@ pub fn references_of(table: Oid) -> Result<Vec<Reference>> {
          WHERE k.contype = 'f' AND k.conparentid = 0 AND k.confrelid <> $1
            AND k.conrelid IN (SELECT $1 UNION SELECT relid FROM pg_partition_tree($1))
          GROUP BY k.oid, k.confrelid ORDER BY 2";
-    select(statement, &[arg::oid(table)], |row| {
+    Query::caller(Mode::Latest).rows(statement, &[arg::oid(table)], |row| {
         Some(Reference { parent: row.oid(1)?, by: row.text_array(2)?, to: row.text_array(3)? })
     })
 }
@@ -93,18 +94,16 @@ pub fn join_condition(child: (&str, &[String]), parent: (&str, &[String])) -> St
 pub fn count_references(table: Oid, Reference { parent, by, to }: &Reference, condition: &str) -> Result<u64> {
     let (child, parent, joined) = (rows_label(table)?, rows_label(*parent)?, join_condition(("c", by), ("p", to)));
     let statement = format!("SELECT count(*) FROM {child} c JOIN {parent} p ON {joined} WHERE {condition}");
-    let count = |spi: &spi::Spi| Ok(spi.run_once(&statement, Mode::Read)?.first().and_then(|row| row.int8(1)));
-    Ok(as_table_owner(table, || spi::connect(count))?.unwrap_or(0).unsigned_abs())
+    let count = Query::table_owner(table, Mode::Read).rows_once(&statement, |row| row.int8(1))?.pop();
+Ok(count.unwrap_or(0).unsigned_abs())
 }
 
 /// Counts the rows of a table by the value of an expression, in which the table has the alias `c`.
 pub fn count_by_scope(table: Oid, expression: &str) -> Result<Vec<(Option<String>, u64)>> {
     let statement =
         format!("SELECT {expression} COLLATE \"C\", count(*) FROM {} c GROUP BY 1 ORDER BY 1", rows_label(table)?);
-    let counted = |row: spi::Row| Some((row.text(1), row.int8(2)?.unsigned_abs()));
-    as_table_owner(table, || {
-        spi::connect(|spi| Ok(spi.run_once(&statement, Mode::Read)?.iter().filter_map(counted).collect()))
-    })
+    let counted = |row: Row| Some((row.text(1), row.int8(2)?.unsigned_abs()));
+    Query::table_owner(table, Mode::Read).rows_once(&statement, counted)
 }
 
 /// A child and its parent, with quoted names.
@@ -122,7 +121,7 @@ pub fn equality_of(kind: Oid) -> Result<String> {
     let statement = "SELECT format('OPERATOR(%s.=)', oprnamespace::regnamespace) FROM pg_operator JOIN pg_type t ON t.oid = $1
                       WHERE (oprname, oprleft, oprright, oprnamespace, oprowner) = ('=', $1, $1, typnamespace, typowner)";
     let is_built_in = kind.to_u32() < pgrx::pg_sys::FirstNormalObjectId;
-    let own = if is_built_in { None } else { select(statement, &[arg::oid(kind)], |row| row.text(1))?.pop() };
+    let own = if is_built_in { None } else { Query::caller(Mode::Latest).rows(statement, &[arg::oid(kind)], |row| row.text(1))?.pop() };
     Ok(own.unwrap_or("=".to_owned()))
 }
 
@@ -133,26 +132,21 @@ impl Kinship {
     /// Returns the scope of a parent, if that exists. With `locks`, it cannot move until the transaction ends.
     pub fn scope_of_parent(&self, values: Typed, locks: bool) -> Result<Option<Option<String>>> {
         let (query, args) = self.parent_query(&format!("{}::text", self.scope), values)?;
-        let read = |spi: &spi::Spi| {
-            let run = |query: &str| Result::Ok(spi.run(query, &args, Mode::Latest, 1)?.first().map(|it| it.text(1)));
-            // Such a lock is granted on a version that another transaction has replaced meanwhile.
-            if locks && run(&format!("{query} FOR KEY SHARE"))?.is_none() { Ok(None) } else { run(&query) }
-        };
-        as_table_owner(self.parent, || spi::connect(read))
-    }
+        let run = |query: &str| Query::table_owner(self.parent, Mode::Latest).first(query, &args, |row| Some(row.text(1)));
+ // Such a lock is granted on a version that another transaction has replaced meanwhile.
+ if locks && run(&format!("{query} FOR KEY SHARE"))?.is_none() { Ok(None) } else { run(&query) }
+}
 
     /// Returns the texts that a parent has in some columns without NULL, if it exists.
     pub fn texts_of_parent(&self, columns: &[String], values: Typed) -> Result<Option<Vec<String>>> {
         let (query, args) = self.parent_query(&format!("ARRAY[{}::text]", columns.join("::text, ")), values)?;
-        let read =
-            |spi: &spi::Spi| Ok(spi.run(&query, &args, Mode::Latest, 1)?.first().and_then(|it| it.text_array(1)));
-        as_table_owner(self.parent, || spi::connect(read))
-    }
+        Query::table_owner(self.parent, Mode::Latest).value(&query, &args, Row::text_array)
+}
 
     /// Waits for the transactions that are giving a parent children, and keeps further ones out.
     pub fn lock_parent(&self, values: Typed) -> Result<()> {
         let (query, args) = self.parent_query(&format!("{}::text", self.scope), values)?;
-        run_as_owner(self.parent, &format!("{query} FOR UPDATE"), &args)
+        Query::table_owner(self.parent, Mode::Latest).run( &format!("{query} FOR UPDATE"), &args)
     }
 
     /// Updates the children that a parent has in a scope, so that their trigger reads the parent again.
@@ -164,7 +158,7 @@ impl Kinship {
             rows_label(self.child)?,
             args.len()
         );
-        run_as_owner(self.child, &statement, &args)
+        Query::table_owner(self.child, Mode::Latest).run( &statement, &args)
     }
 
     /// Returns the scopes in which the active snapshot shows children of a parent. A child that this transaction has
@@ -177,11 +171,8 @@ impl Kinship {
             rows_label(self.child)?
         );
         let is_placed = |row: &spi::Row| row.int8(2).is_none_or(|writer| !is_own_transaction(writer as u32));
-        let read = |spi: &spi::Spi| {
-            Ok(spi.run(&query, &args, Mode::Read, 0)?.iter().filter(is_placed).map(|row| row.text(1)).collect())
-        };
-        as_table_owner(self.child, || spi::connect(read))
-    }
+        Query::table_owner(self.child, Mode::Read).filter_map(&query, &args, |row| is_placed(&row).then(|| row.text(1)))
+}
 
     /// Gives all children the scopes of their parents.
     pub fn fill(&self) -> Result<()> {
@@ -190,7 +181,7 @@ impl Kinship {
         let statement = format!(
             "UPDATE {child} c SET {SCOPE_COLUMN} = p.{scope}::text FROM {parent} p WHERE {is_parent} AND {differs}"
         );
-        run_as_owner(self.child, &statement, &[])
+        Query::table_owner(self.child, Mode::Latest).run( &statement, &[])
     }
 
     /// Returns the query for the key and the parent's key of each child `c` that meets a condition, and whose parent is
@@ -211,7 +202,7 @@ impl Kinship {
 
     /// Returns all rows of [`Kinship::stray_query`].
     pub fn strays(&self, key: &[String]) -> Result<Vec<(String, String)>> {
-        select(&self.stray_query(key, "true")?, &[], |row| row.text(1).zip(row.text(2)))
+        Query::caller(Mode::Latest).rows(&self.stray_query(key, "true")?, &[], |row| row.text(1).zip(row.text(2)))
     }
 
     /// Returns the conditions that `p` is the parent of `c`, and that their scopes differ.
@@ -229,7 +220,7 @@ impl Kinship {
 /// Sets the scope of one child to NULL. `key` has the quoted name and the operator of equality of each column.
 pub fn clear_scope(child: Oid, key: &[(String, String)], values: Typed) -> Result<()> {
     let (condition, args) = condition(key.iter().map(|(column, equals)| (column, equals)), values);
-    run_as_owner(child, &format!("UPDATE {} SET {SCOPE_COLUMN} = NULL WHERE {condition}", rows_label(child)?), &args)
+    Query::table_owner(child, Mode::Latest).run( &format!("UPDATE {} SET {SCOPE_COLUMN} = NULL WHERE {condition}", rows_label(child)?), &args)
 }
 
 /// Plans are kept by their text, so that has the types.
@@ -242,10 +233,4 @@ fn condition<'a>(columns: impl Iterator<Item = (&'a String, &'a String)>, values
     (tests.join(" AND "), args)
 }
 
-fn run_as_owner(table: Oid, statement: &str, args: &[Arg]) -> Result<()> {
-    as_table_owner(table, || spi::connect(|spi| spi.run(statement, args, Mode::Latest, 0).map(drop)))
-}
 
-fn change(statements: &[String]) -> Result<()> {
-    spi::connect(|spi| statements.iter().try_for_each(|statement| spi.run_once(statement, Mode::Write).map(drop)))
-}

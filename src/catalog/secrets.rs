@@ -10,11 +10,12 @@
 //!
 //! Unsafe: those functions, and the text of the running statement.
 
+use crate::catalog::query::{Query};
 use crate::catalog::Feature;
 use crate::error::{Result, internal};
 use crate::pg::boundary::try_pg;
 use crate::pg::random;
-use crate::pg::spi::{self, Mode, arg, as_owner};
+use crate::pg::spi::{Mode, arg, as_owner, Row};
 use core::ffi::{CStr, c_char, c_int};
 use gundb_trust::stored;
 use pgrx::pg_sys::{self, Oid};
@@ -62,15 +63,9 @@ fn option_of(peer: &str) -> String {
 
 /// Returns the options of the mapping as PostgreSQL stores them, `name=value`; None if there is no mapping.
 fn options(server: Oid) -> Result<Option<Vec<String>>> {
-    as_owner(|| {
-        spi::with_latest_snapshot(|| {
-            spi::connect(|spi| {
-                let statement =
+    let statement =
                     "SELECT coalesce(umoptions, '{}') FROM pg_catalog.pg_user_mappings WHERE srvid = $1 AND umuser = 0";
-                Ok(spi.run(statement, &[arg::oid(server)], Mode::Read, 1)?.first().and_then(|row| row.text_array(1)))
-            })
-        })
-    })
+                Query::owner(Mode::Read).as_of_now().value(statement, &[arg::oid(server)], Row::text_array)
 }
 
 fn find<'a>(options: &'a [String], name: &str) -> Option<&'a str> {
@@ -125,7 +120,7 @@ fn encrypt(secret: &str) -> Result<String> {
         // Three UUIDs have 366 bits from the server's source for keys.
         let statement = "INSERT INTO gundb.storage_key (key)
                          SELECT sha256(string_agg(uuid_send(gen_random_uuid()), '')) FROM generate_series(1, 3)";
-        super::private::change(statement, &[])?;
+        Query::owner(Mode::Write).run(statement, &[])?;
     }
     let salt = random::bytes()?;
     storage_key()?
@@ -134,16 +129,7 @@ fn encrypt(secret: &str) -> Result<String> {
 }
 
 fn storage_key() -> Result<Option<Vec<u8>>> {
-    as_owner(|| {
-        spi::with_latest_snapshot(|| {
-            spi::connect(|spi| {
-                Ok(spi
-                    .run("SELECT key FROM gundb.storage_key", &[], Mode::Read, 1)?
-                    .first()
-                    .and_then(|row| row.bytes(1)))
-            })
-        })
-    })
+    Query::owner(Mode::Read).as_of_now().value("SELECT key FROM gundb.storage_key", &[], Row::bytes)
 }
 
 fn set_option(server: Oid, name: &str, value: Option<&str>) -> Result<()> {
@@ -254,17 +240,15 @@ pub fn conceal_statement(shown: &'static CStr) {
 // --------------------------------------------------------------------------------------------------------------------
 
 fn secret_in_table(peer: &str) -> Result<Option<String>> {
-    super::private::ask(|spi| {
-        let statement = "SELECT secret FROM gundb.peer_secret WHERE name = $1";
-        Ok(spi.run(statement, &[arg::text(peer)], Mode::Read, 1)?.first().and_then(|row| row.text(1)))
-    })
+    let statement = "SELECT secret FROM gundb.peer_secret WHERE name = $1";
+        Query::owner(Mode::Read).as_of_now().value(statement, &[arg::text(peer)], Row::text)
 }
 
 fn set_secret_in_table(peer: &str, secret: Option<&str>) -> Result<()> {
-    super::private::change("DELETE FROM gundb.peer_secret WHERE name = $1", &[arg::text(peer)])?;
+    Query::owner(Mode::Write).run("DELETE FROM gundb.peer_secret WHERE name = $1", &[arg::text(peer)])?;
     if secret.is_some() {
         let args = [arg::text(peer), arg::text_or_null(secret)];
-        super::private::change("INSERT INTO gundb.peer_secret (name, secret) VALUES ($1, $2)", &args)?;
+        Query::owner(Mode::Write).run("INSERT INTO gundb.peer_secret (name, secret) VALUES ($1, $2)", &args)?;
     }
     Ok(())
 }

@@ -1,5 +1,6 @@
 //! Results of the self-check (`gundb.walk`, `gundb.differing_key`), and the statements with which it reads a view.
 
+use crate::catalog::query::{Query};
 use crate::catalog::argument::texts;
 use crate::catalog::tables::quote_identifier;
 use crate::catalog::view_keys::{has_new_key, key_as_text, unnested};
@@ -7,7 +8,7 @@ use crate::catalog::view_rows::sql_type;
 use crate::catalog::{Feature, read_rows, table_label, text_array_arg};
 use crate::error::Result;
 use crate::pg::datum;
-use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner, as_table_owner};
+use crate::pg::spi::{Mode, Row, arg, as_table_owner};
 use gundb_core::StreamId;
 use gundb_core::self_check::Record;
 use gundb_core::view::View;
@@ -15,10 +16,13 @@ use pgrx::pg_sys::{self, Oid};
 use std::collections::{BTreeSet, HashMap};
 use std::ops::Range;
 
+const READ: Query = Query::owner(Mode::Read).needs(Feature::SelfCheck);
+const LATEST: Query = Query::owner(Mode::Latest).needs(Feature::SelfCheck);
+
 /// Returns the results of all walks, by relation and number of the view.
 pub fn walk_records() -> Result<HashMap<(Oid, i32), Record>> {
     let record = |row: Row| Some(((row.oid(1)?, row.int4(2)?), Record::decode(row.text(3)?.as_bytes())));
-    Ok(run(Mode::Read, "SELECT relation, view, result FROM gundb.walk", &[], record)?.into_iter().collect())
+    READ.collect("SELECT relation, view, result FROM gundb.walk", &[], record)
 }
 
 /// Returns the result of the last walk through a relation, whatever the number of its view was.
@@ -29,45 +33,45 @@ pub fn walk_record(relation: Oid) -> Result<Record> {
 /// Like [`walk_record`], and keeps others from storing a result until the transaction ends.
 pub fn lock_walk_record(relation: Oid) -> Result<Record> {
     // A statement that waits for another's row does not see it, so the second one looks again.
-    write("INSERT INTO gundb.walk VALUES ($1, 0, '{}') ON CONFLICT DO NOTHING", &[arg::oid(relation)])?;
+    LATEST.run("INSERT INTO gundb.walk VALUES ($1, 0, '{}') ON CONFLICT DO NOTHING", &[arg::oid(relation)])?;
     record_by("SELECT result FROM gundb.walk WHERE relation = $1 FOR UPDATE", relation)
 }
 
 fn record_by(statement: &str, relation: Oid) -> Result<Record> {
-    let result = run(Mode::Latest, statement, &[arg::oid(relation)], |row| row.text(1))?.pop();
+    let result = LATEST.rows(statement, &[arg::oid(relation)], |row| row.text(1))?.pop();
     Ok(Record::decode(result.unwrap_or_default().as_bytes()))
 }
 
 /// Replaces the result that [`lock_walk_record`] has locked, and removes the relation's differing keys.
 pub fn put_walk_record(relation: Oid, view: i32, record: &Record) -> Result<()> {
-    let args = [arg::oid(relation), int4(view), arg::text(&record.encode())];
-    write("UPDATE gundb.walk SET view = $2, result = $3 WHERE relation = $1", &args)?;
-    write("DELETE FROM gundb.differing_key WHERE relation = $1", &[arg::oid(relation)])
+    let args = [arg::oid(relation), arg::int4(view), arg::text(&record.encode())];
+    LATEST.run("UPDATE gundb.walk SET view = $2, result = $3 WHERE relation = $1", &args)?;
+    LATEST.run("DELETE FROM gundb.differing_key WHERE relation = $1", &[arg::oid(relation)])
 }
 
 /// Removes the results of all other relations than these.
 pub fn keep_walk_records(relations: &[Oid]) -> Result<()> {
     let args = [arg::array(pg_sys::OIDOID, relations.iter().map(|relation| Some((*relation).into())))];
-    write("DELETE FROM gundb.walk WHERE relation <> ALL ($1)", &args)?;
-    write("DELETE FROM gundb.differing_key WHERE relation <> ALL ($1)", &args)
+    LATEST.run("DELETE FROM gundb.walk WHERE relation <> ALL ($1)", &args)?;
+    LATEST.run("DELETE FROM gundb.differing_key WHERE relation <> ALL ($1)", &args)
 }
 
 /// Lists a key. `is_event_key`: it is the key that its events have.
 pub fn insert_differing_key(relation: Oid, stream: StreamId, key: &[String], is_event_key: bool) -> Result<()> {
-    let args = [arg::oid(relation), arg::uuid(stream.0.as_bytes()), text_array_arg(Some(key)), arg::bool(is_event_key)];
-    write("INSERT INTO gundb.differing_key VALUES ($1, $2, $3, $4)", &args)
+    let args = [arg::oid(relation), arg::stream(stream), text_array_arg(Some(key)), arg::bool(is_event_key)];
+    LATEST.run("INSERT INTO gundb.differing_key VALUES ($1, $2, $3, $4)", &args)
 }
 
 /// Returns the listed keys of a relation, in order.
 pub fn differing_keys(relation: Oid) -> Result<Vec<Vec<String>>> {
     let statement = "SELECT key FROM gundb.differing_key WHERE relation = $1 ORDER BY key COLLATE \"C\"";
-    run(Mode::Read, statement, &[arg::oid(relation)], |row| row.text_array(1))
+    READ.rows(statement, &[arg::oid(relation)], |row| row.text_array(1))
 }
 
 /// Removes these keys of a stream from the list, and all keys that views have taken from the content of its events.
 pub fn delete_differing_keys<'a>(stream: StreamId, keys: impl Iterator<Item = &'a str>) -> Result<()> {
     let statement = "DELETE FROM gundb.differing_key WHERE stream = $1 AND (key[1] = ANY ($2) OR NOT is_event_key)";
-    write(statement, &[arg::uuid(stream.0.as_bytes()), texts(keys.map(Some))])
+    LATEST.run(statement, &[arg::stream(stream), texts(keys.map(Some))])
 }
 
 /// Returns those of these keys of a tracked table that are late by the active snapshot.
@@ -75,15 +79,15 @@ pub fn late_among<'a>(part: super::PartId, keys: impl Iterator<Item = &'a str>) 
     let statement = "SELECT key FROM gundb.table_late
                       WHERE relation = $1 AND key = ANY ($2) AND coalesce(gundb.stream_of(dot) = $3, true)";
     let args = [arg::oid(part.table), texts(keys.map(Some)), part.scope_arg()];
-    Ok(run(Mode::Read, statement, &args, |row| row.text(1))?.into_iter().collect())
+    READ.collect(statement, &args, |row| row.text(1))
 }
 
 /// Returns the states of these keys of a view, through the active snapshot.
 pub fn states_in_snapshot(view: i32, keys: &[&[u8]]) -> Result<HashMap<Vec<u8>, Vec<u8>>> {
     let statement = "SELECT s.key, s.state FROM unnest($2) AS wanted (key)
                        JOIN gundb.view_state s ON s.view = $1 AND s.key = wanted.key";
-    let args = [int4(view), arg::of(pg_sys::BYTEAARRAYOID, Some(datum::bytea_array(keys)))];
-    Ok(run(Mode::Read, statement, &args, |row| row.bytes(1).zip(row.bytes(2)))?.into_iter().collect())
+    let args = [arg::int4(view), arg::of(pg_sys::BYTEAARRAYOID, Some(datum::bytea_array(keys)))];
+    READ.collect(statement, &args, |row| row.bytes(1).zip(row.bytes(2)))
 }
 
 /// The value that a row of a view has, and the expected one, both as PostgreSQL prints them.
@@ -122,17 +126,5 @@ pub fn view_keys_in(view: &View, relation: Oid, blocks: Range<u32>) -> Result<Ve
     as_table_owner(relation, || read_rows(&statement, &[bounds], view.key.0.len()))
 }
 
-fn int4(number: i32) -> Arg {
-    arg::of(pg_sys::INT4OID, Some(number.into()))
-}
 
-fn write(statement: &str, args: &[Arg]) -> Result<()> {
-    run(Mode::Latest, statement, args, |_| Some(())).map(drop)
-}
 
-fn run<T>(mode: Mode, statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
-    if !Feature::SelfCheck.is_installed() {
-        return Ok(Vec::new());
-    }
-    as_owner(|| spi::connect(|spi| Ok(spi.run(statement, args, mode, 0)?.iter().filter_map(&of_row).collect())))
-}

@@ -1,9 +1,10 @@
 //! Shared views: their definitions, and what this site has done about each.
 
+use crate::catalog::query::{Query};
 use crate::catalog::Feature;
 use crate::catalog::definitions::define;
 use crate::error::Result;
-use crate::pg::spi::{self, Mode, Row, arg, as_owner};
+use crate::pg::spi::{Mode, Row, arg};
 use gundb_core::view::shared::{SharedView, SharedViews, VIEW_DEFINED};
 use pgrx::pg_sys::{self, Oid};
 
@@ -45,13 +46,8 @@ pub fn define_view(view: &SharedView) -> Result<()> {
 /// Returns what this site has done about a shared view, as of now.
 pub fn share(name: &str) -> Result<Share> {
     let statement = "SELECT relation::oid, settled, problem FROM gundb.view_share WHERE name = $1";
-    let share = |row: Row| Share { relation: row.oid(1), settled: row.text(2), problem: row.text(3) };
-    as_owner(|| {
-        spi::with_latest_snapshot(|| {
-            spi::connect(|spi| Ok(spi.run(statement, &[arg::text(name)], Mode::Read, 1)?.first().map(share)))
-        })
-    })
-    .map(Option::unwrap_or_default)
+    let share = |row: Row| Some(Share { relation: row.oid(1), settled: row.text(2), problem: row.text(3) });
+ Query::owner(Mode::Read).as_of_now().first(statement, &[arg::text(name)], share).map(Option::unwrap_or_default)
 }
 
 /// Records what this site has done about a shared view.
@@ -65,26 +61,19 @@ pub fn put_share(name: &str, share: &Share) -> Result<()> {
     let statement = "INSERT INTO gundb.view_share (name, relation, settled, problem) VALUES ($1, $2, $3, $4)
                      ON CONFLICT (name) DO UPDATE
                         SET relation = excluded.relation, settled = excluded.settled, problem = excluded.problem";
-    as_owner(|| spi::connect(|spi| spi.run(statement, &args, Mode::Write, 0).map(drop)))
+    Query::owner(Mode::Write).run(statement, &args)
 }
 
 /// Records that a view's table is no longer that of a shared view.
 pub(super) fn unshare(relation: Oid) -> Result<()> {
-    if !Feature::SharedViews.is_installed() {
-        return Ok(());
-    }
     let statement = "UPDATE gundb.view_share SET relation = NULL WHERE relation = $1";
-    as_owner(|| spi::connect(|spi| spi.run(statement, &[arg::oid(relation)], Mode::Latest, 0).map(drop)))
+    Query::owner(Mode::Latest).needs(Feature::SharedViews).run(statement, &[arg::oid(relation)])
 }
 
 /// Returns the name under which a view is shared, if it is.
 pub fn shared_name(relation: Oid) -> Result<Option<String>> {
     let statement = "SELECT name FROM gundb.view_share WHERE relation = $1";
-    as_owner(|| {
-        spi::connect(|spi| {
-            Ok(spi.run(statement, &[arg::oid(relation)], Mode::Latest, 1)?.first().and_then(|row| row.text(1)))
-        })
-    })
+    Query::owner(Mode::Latest).value(statement, &[arg::oid(relation)], Row::text)
 }
 
 /// Returns whether a view's table has anything that would be lost with it: privileges, other than `columns` columns,
@@ -102,9 +91,7 @@ pub fn has_additions(relation: Oid, columns: usize) -> Result<bool> {
             OR EXISTS (SELECT FROM pg_catalog.pg_publication_rel p WHERE p.prrelid = c.oid)
           FROM pg_catalog.pg_class c WHERE c.oid = $1";
     let args = [arg::oid(relation), arg::int8(columns as i64)];
-    spi::connect(
-        |spi| Ok(spi.run(statement, &args, Mode::Latest, 1)?.first().and_then(|row| row.bool(1)) == Some(true)),
-    )
+    Query::caller(Mode::Latest).is_true(statement, &args)
 }
 
 /// Revokes what default privileges have granted on a new table, and gives the table to an owner.
@@ -117,13 +104,8 @@ pub fn reserve_for(relation: Oid, owner: Oid) -> Result<()> {
         SELECT pg_catalog.format('ALTER TABLE %s OWNER TO %s', c.oid::regclass, $2::regrole), 2
           FROM pg_catalog.pg_class c WHERE c.oid = $1 AND c.relowner <> $2
          ORDER BY 2";
-    as_owner(|| {
-        spi::connect(|spi| {
-            let rows = spi.run(statements, &[arg::oid(relation), arg::oid(owner)], Mode::Latest, 0)?;
-            let statements: Vec<String> = rows.iter().filter_map(|row| row.text(1)).collect();
-            statements.iter().try_for_each(|statement| spi.run_once(statement, Mode::Write).map(drop))
-        })
-    })
+    let statements = Query::owner(Mode::Latest).rows(statements, &[arg::oid(relation), arg::oid(owner)], |row| row.text(1))?;
+Query::owner(Mode::Write).run_all_once(statements)
 }
 
 /// Returns whether a view follows a definition that another site has written.
@@ -133,7 +115,7 @@ pub fn is_defined_elsewhere(relation: Oid) -> Result<bool> {
            AND NOT EXISTS (SELECT FROM gundb.definition d JOIN gundb.own_run r USING (site)
                             WHERE d.type = $2 AND d.data = s.settled::jsonb)";
     let args = [arg::oid(relation), arg::text(VIEW_DEFINED)];
-    as_owner(|| spi::connect(|spi| Ok(!spi.run(statement, &args, Mode::Read, 1)?.is_empty())))
+    Query::owner(Mode::Read).exists(statement, &args)
 }
 
 /// Returns the relation that the parts of a name stand for in the caller's search path.
@@ -148,13 +130,11 @@ pub fn relation_named(parts: &[String]) -> Result<Option<Oid>> {
          WHERE c.relname OPERATOR(pg_catalog.=) $2
            AND coalesce(n.nspname OPERATOR(pg_catalog.=) $1, pg_catalog.pg_table_is_visible(c.oid))";
     let args = [arg::text_or_null(schema), arg::text(name)];
-    spi::connect_as_caller(|spi| Ok(spi.run(statement, &args, Mode::Read, 1)?.first().and_then(|row| row.oid(1))))
+    Query::caller_with_own_path(Mode::Read).value(statement, &args, Row::oid)
 }
 
 /// Returns whether the database sorts texts, and whether it changes their case, otherwise than views do.
 pub fn collation_differs() -> Result<[bool; 2]> {
-    spi::connect(|spi| {
-        let rows = spi.run("SELECT 'a'::text < 'B', upper('äßi') <> 'ÄßI'", &[], Mode::Read, 1)?;
-        Ok([1, 2].map(|column| rows.first().and_then(|row| row.bool(column)) == Some(true)))
-    })
+let differences = |row: Row| Some([row.bool(1)?, row.bool(2)?]);
+Ok(Query::caller(Mode::Read).first("SELECT 'a'::text < 'B', upper('äßi') <> 'ÄßI'", &[], differences)?.unwrap_or_default())
 }

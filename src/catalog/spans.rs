@@ -2,11 +2,12 @@
 //!
 //! Unsafe: lookups without a statement.
 
+use crate::catalog::query::{Query};
 use super::argument::{hlcs, int8s, uuids};
 use crate::catalog::{Feature, hlc_arg, lookup};
 use crate::error::Result;
 use crate::pg::datum::{self, stored_hlc, to_stored, uuid_bytes};
-use crate::pg::spi::{self, Arg, Mode, arg, as_owner};
+use crate::pg::spi::{Mode, arg};
 use gundb_core::{Hlc, SiteId, StreamId};
 use pgrx::pg_sys::{self, Datum};
 use std::collections::{BTreeMap, BTreeSet};
@@ -51,8 +52,8 @@ pub fn record_spans(spans: &[Span]) -> Result<()> {
         // Each commit at this site comes here, and arrays would double its statement's time.
         [one] => {
             let streams = arg::of(pg_sys::BYTEAOID, one.packed_streams());
-            let args = [arg::uuid(one.site.0.as_bytes()), hlc_arg(one.xact)?, hlc_arg(one.greatest)?, streams];
-            write("INSERT INTO gundb.packed_span VALUES ($1, $2, $3, $4)", &args)
+            let args = [arg::site(one.site), hlc_arg(one.xact)?, hlc_arg(one.greatest)?, streams];
+            Query::owner(Mode::Latest).run("INSERT INTO gundb.packed_span VALUES ($1, $2, $3, $4)", &args)
         }
         _ => {
             let args = [
@@ -61,28 +62,28 @@ pub fn record_spans(spans: &[Span]) -> Result<()> {
                 hlcs(spans.iter().map(|span| Some(span.greatest)))?,
                 arg::array(pg_sys::BYTEAOID, spans.iter().map(Span::packed_streams)),
             ];
-            write("INSERT INTO gundb.packed_span SELECT * FROM unnest($1, $2, $3, $4)", &args)
+            Query::owner(Mode::Latest).run("INSERT INTO gundb.packed_span SELECT * FROM unnest($1, $2, $3, $4)", &args)
         }
     }
 }
 
 fn record_unpacked(Span { site, xact, greatest, streams }: &Span) -> Result<()> {
     let (ids, counts) = (uuids(streams.keys().map(|stream| stream.0.as_bytes())), int8s(streams.values().copied()));
-    let args = [arg::uuid(site.0.as_bytes()), hlc_arg(*xact)?, hlc_arg(*greatest)?, ids, counts];
-    write("INSERT INTO gundb.span SELECT $1, $2, $3, * FROM unnest($4, $5)", &args)
+    let args = [arg::site(*site), hlc_arg(*xact)?, hlc_arg(*greatest)?, ids, counts];
+    Query::owner(Mode::Latest).run("INSERT INTO gundb.span SELECT $1, $2, $3, * FROM unnest($4, $5)", &args)
 }
 
 /// Takes a stream out of the spans of these transactions, since it has none of their events any more.
 pub(super) fn delete_spans_of(site: &SiteId, stream: StreamId, xacts: Vec<Option<Hlc>>) -> Result<()> {
-    let args = [arg::uuid(site.0.as_bytes()), arg::uuid(stream.0.as_bytes()), hlcs(xacts.into_iter())?];
-    write("DELETE FROM gundb.span WHERE site = $1 AND stream = $2 AND xact = ANY ($3)", &args)?;
+    let args = [arg::site(*site), arg::stream(stream), hlcs(xacts.into_iter())?];
+    Query::owner(Mode::Latest).run("DELETE FROM gundb.span WHERE site = $1 AND stream = $2 AND xact = ANY ($3)", &args)?;
     if !Feature::PackedSpans.is_installed() {
         return Ok(());
     }
     let which = "site = $1 AND xact = ANY ($3) AND position(uuid_send($2) IN streams) % 20 = 1";
-    write(&format!("DELETE FROM gundb.packed_span WHERE {which} AND length(streams) = 20"), &args)?;
+    Query::owner(Mode::Latest).run(&format!("DELETE FROM gundb.packed_span WHERE {which} AND length(streams) = 20"), &args)?;
     let rest = "overlay(streams PLACING '' FROM position(uuid_send($2) IN streams) FOR 20)";
-    write(&format!("UPDATE gundb.packed_span SET streams = {rest} WHERE {which}"), &args)
+    Query::owner(Mode::Latest).run(&format!("UPDATE gundb.packed_span SET streams = {rest} WHERE {which}"), &args)
 }
 
 /// Deletes the spans none of whose streams exists here.
@@ -94,7 +95,7 @@ pub fn delete_orphaned_spans() -> Result<()> {
                  SELECT site, xact FROM {all} GROUP BY site, xact
                  HAVING NOT bool_or(stream IN (SELECT gundb.stream_id(t.name) FROM gundb.stream_table t)))"
         );
-        write(&statement, &[])
+        Query::owner(Mode::Latest).run(&statement, &[])
     })
 }
 
@@ -133,6 +134,3 @@ pub fn spans(site: &SiteId, xacts: &BTreeSet<Hlc>) -> Result<Vec<(Hlc, Hlc)>> {
     Ok(found.into_iter().collect())
 }
 
-fn write(statement: &str, args: &[Arg]) -> Result<()> {
-    as_owner(|| spi::connect(|spi| spi.run(statement, args, Mode::Latest, 0).map(drop)))
-}

@@ -1,14 +1,14 @@
 //! Waiting and refused transactions of other sites. Each statement processes a whole delivery.
 
+use crate::catalog::query::{Query, required};
 use crate::catalog::Feature;
 use crate::catalog::argument::{chains, dots, hlcs, int8s, texts, uuids};
-use crate::error::{Result, internal};
+use crate::error::{Result};
 use crate::pg::datum;
-use crate::pg::spi::{self, Mode, Row, arg, as_owner};
-use gundb_core::{Chain, Clock, Dot, Hlc, Run, SiteId, StreamId, TransactionId};
+use crate::pg::spi::{self, Mode, Row, arg};
+use gundb_core::{Chain, Clock, Dot, Hlc, SiteId, StreamId, TransactionId};
 use pgrx::pg_sys::{self, Datum};
 use std::collections::BTreeSet;
-use uuid::Uuid;
 
 /// A transaction to be staged, or an update of a staged one.
 pub struct StagedRow {
@@ -70,7 +70,7 @@ pub fn stage(all: &[StagedRow]) -> Result<()> {
             arg::array(pg_sys::BOOLOID, waits.iter().map(|one| Some(Datum::from(one.is_try)))),
             arg::array(pg_sys::BOOLOID, waits.iter().map(|one| one.is_trusted.map(Datum::from))),
         ];
-        as_owner(|| spi::connect(|spi| spi.run(statement, &args, Mode::Write, 0).map(drop)))?;
+        Query::owner(Mode::Write).run(statement, &args)?;
     }
     note_sqlstates(all)
 }
@@ -91,7 +91,7 @@ fn note_sqlstates(all: &[StagedRow]) -> Result<()> {
     let statement = "UPDATE gundb.staged AS s SET sqlstate = new.sqlstate
                        FROM unnest($1, $2, $3, $4, $5) AS new (site, run, xact, dot, sqlstate)
                       WHERE s.site = new.site AND s.run = new.run AND s.xact = new.xact AND s.dot = new.dot";
-    as_owner(|| spi::connect(|spi| spi.run(statement, &args, Mode::Write, 0).map(drop)))
+    Query::owner(Mode::Write).run(statement, &args)
 }
 
 /// A row of `gundb.staged`.
@@ -127,7 +127,7 @@ pub fn staged_until(stamp: Hlc) -> Result<Vec<Staged>> {
 /// Runs a query that finds few rows. Its plan is kept, and the table may have been empty when it was made.
 pub(super) fn by_index<T>(query: impl FnOnce() -> Result<T>) -> Result<T> {
     let _index = crate::pg::guc::GucGuard::new(c"enable_seqscan", c"off");
-    as_owner(query)
+    query()
 }
 
 /// Returns the waiting transactions of all other sites.
@@ -141,31 +141,8 @@ fn read_staged(which: &str, argument: spi::Arg) -> Result<Vec<Staged>> {
                 (document->'trusted')::boolean
            FROM gundb.staged WHERE {which} ORDER BY greatest, site, run"
     );
-    as_owner(|| {
-        spi::with_latest_snapshot(|| {
-            spi::connect(|spi| {
-                let rows = spi.run(&statement, &[argument], Mode::Read, 0)?;
-                let staged = |row: Row| {
-                    let (site, run) = (SiteId(Uuid::from_bytes(row.uuid(1)?)), Run::new(row.int8(2)? as u64)?);
-                    let id = TransactionId { site, run, xact: row.hlc(3)? };
-                    let stream = row.uuid(6).map(|stream| StreamId(Uuid::from_bytes(stream)));
-                    Some(Staged {
-                        id,
-                        dot: row.dot(8)?,
-                        accepted: row.bool(4)?,
-                        is_trusted: row.bool(12),
-                        greatest: row.hlc(11)?,
-                        document: row.text(5)?,
-                        stream,
-                        until: row.hlc(7),
-                        kind: row.text(9)?,
-                        reason: row.text(10)?,
-                    })
-                };
-                rows.iter().map(|row| staged(row).ok_or_else(|| internal("gundb.staged holds a damaged row"))).collect()
-            })
-        })
-    })
+    Query::owner(Mode::Read).as_of_now().rows(&statement, &[argument], |row| {
+ Some(Staged { id: TransactionId { site: row.site(1)?, run: row.run(2)?, xact: row.hlc(3)? }, dot: row.dot(8)?, accepted: row.bool(4)?, is_trusted: row.bool(12), greatest: row.hlc(11)?, document: row.text(5)?, stream: row.stream(6), until: row.hlc(7), kind: row.text(9)?, reason: row.text(10)?, }) })
 }
 
 /// Deletes transactions that wait no longer. The first event identifies one further, since its streams may have arrived
@@ -175,18 +152,9 @@ pub fn unstage(all: &[(TransactionId, Dot)]) -> Result<()> {
         return Ok(());
     }
     let args = keys_of(all)?;
-    by_index(|| {
-        spi::connect(|spi| {
-            spi.run(
-                "DELETE FROM gundb.staged AS s USING unnest($1, $2, $3, $4) AS done (site, run, xact, dot)
-                  WHERE s.site = done.site AND s.run = done.run AND s.xact = done.xact AND s.dot = done.dot",
-                &args,
-                Mode::Write,
-                0,
-            )
-            .map(drop)
-        })
-    })
+    let statement = "DELETE FROM gundb.staged AS s USING unnest($1, $2, $3, $4) AS done (site, run, xact, dot)
+                  WHERE s.site = done.site AND s.run = done.run AND s.xact = done.xact AND s.dot = done.dot";
+by_index(|| Query::owner(Mode::Write).run(statement, &args))
 }
 
 /// Returns true if all of these transactions wait, as of now.
@@ -195,7 +163,7 @@ pub fn are_staged(all: &[(TransactionId, Dot)]) -> Result<bool> {
                             LATERAL (SELECT FROM gundb.staged s
                                       WHERE s.site = one.site AND s.run = one.run AND s.xact = one.xact AND s.dot = one.dot LIMIT 1) s";
     let args = keys_of(all)?;
-    by_index(|| super::private::ask(|spi| Ok(spi.run(statement, &args, Mode::Read, 0)?.len() == all.len())))
+    Ok(by_index(|| Query::owner(Mode::Read).as_of_now().count(statement, &args))? == all.len())
 }
 
 fn keys_of(all: &[(TransactionId, Dot)]) -> Result<[spi::Arg; 4]> {
@@ -238,14 +206,7 @@ pub fn staged_sites(due: Option<Due>) -> Result<BTreeSet<SiteId>> {
             vec![hlcs(std::iter::once(Some(stamp_max)))?, arg::bool(refused)],
         ),
     };
-    as_owner(|| {
-        spi::with_latest_snapshot(|| {
-            spi::connect(|spi| {
-                let rows = spi.run(statement, &args, Mode::Read, 0)?;
-                Ok(rows.iter().filter_map(|row| row.uuid(1)).map(|site| SiteId(Uuid::from_bytes(site))).collect())
-            })
-        })
-    })
+    Query::owner(Mode::Read).as_of_now().collect(statement, &args, |row| row.site(1))
 }
 
 /// Remaining transactions in `gundb.staged`.
@@ -257,21 +218,10 @@ pub struct StagedLeft {
 
 /// Returns whether any transactions wait, as of now.
 pub fn staged_left() -> Result<StagedLeft> {
-    by_index(|| {
-        spi::with_latest_snapshot(|| {
-            spi::connect(|spi| {
-                let rows = spi.run(
-                    "SELECT EXISTS (SELECT FROM gundb.staged),
-                            EXISTS (SELECT FROM gundb.staged WHERE kind <> 'behind' AND kind = 'table')",
-                    &[],
-                    Mode::Read,
-                    1,
-                )?;
-                let is = |column| rows.first().and_then(|row| row.bool(column)) == Some(true);
-                Ok(StagedLeft { is_any: is(1), is_refused: is(2) })
-            })
-        })
-    })
+let statement = "SELECT EXISTS (SELECT FROM gundb.staged),
+                            EXISTS (SELECT FROM gundb.staged WHERE kind <> 'behind' AND kind = 'table')";
+ let left = |row: Row| Some(StagedLeft { is_any: row.bool(1)?, is_refused: row.bool(2)? });
+ required(by_index(|| Query::owner(Mode::Read).as_of_now().first(statement, &[], left))?, statement)
 }
 
 /// Returns the reason why a transaction waits whose first event a clock covers, if there is one, as of now.
@@ -284,13 +234,13 @@ pub fn why_staged(clock: &Clock) -> Result<Option<String>> {
     ];
     for statement in statements {
         let mut reason = None;
-        let look = |row: spi::Row| {
+        let look = |row: Row| {
             if reason.is_none() && row.dot(1).is_some_and(|dot| clock.covers(&dot)) {
                 reason = row.text(2);
             }
             Ok(())
         };
-        by_index(|| spi::with_latest_snapshot(|| spi::connect(|spi| spi.each_of(statement, &[], Mode::Read, look))))?;
+        by_index(|| Query::owner(Mode::Read).as_of_now().each(statement, look))?;
         if reason.is_some() {
             return Ok(reason);
         }
@@ -300,24 +250,14 @@ pub fn why_staged(clock: &Clock) -> Result<Option<String>> {
 
 /// Returns the number of waiting transactions, as of now.
 pub fn staged_count() -> Result<i64> {
-    as_owner(|| {
-        spi::with_latest_snapshot(|| {
-            spi::connect(|spi| {
-                let rows = spi.run("SELECT count(*) FROM gundb.staged", &[], Mode::Read, 0)?;
-                Ok(rows.first().and_then(|row| row.int8(1)).unwrap_or(0))
-            })
-        })
-    })
+Ok(Query::owner(Mode::Read).as_of_now().rows("SELECT count(*) FROM gundb.staged", &[], |row| row.int8(1))?.pop().unwrap_or(0))
 }
 
 /// Locks the tables of waiting and refused transactions exclusively. Must precede locks on streams, the order in which
 /// waiting transactions are applied.
 pub fn lock_applied() -> Result<()> {
-    if !Feature::Deliveries.is_installed() {
-        return Ok(());
-    }
     let statement = "LOCK TABLE gundb.staged, gundb.refused IN ACCESS EXCLUSIVE MODE";
-    spi::connect(|spi| spi.run_once(statement, Mode::Write).map(drop))
+    Query::caller(Mode::Write).needs(Feature::Deliveries).run_once(statement)
 }
 
 /// Deletes all waiting and all refused transactions.
@@ -327,7 +267,7 @@ pub fn delete_waiting_and_refused() -> Result<()> {
     }
     super::delete_staged_parts()?;
     super::delete_late_rows(None)?;
-    spi::connect(|spi| spi.run_once("TRUNCATE gundb.staged, gundb.refused", Mode::Write).map(drop))
+    Query::caller(Mode::Write).run_once("TRUNCATE gundb.staged, gundb.refused")
 }
 
 /// A refused transaction, identified by the offending event.
@@ -351,28 +291,17 @@ pub fn record_refused(all: &[Refused]) -> Result<()> {
         texts(all.iter().map(|one| Some(one.reason.as_str()))),
         texts(all.iter().map(|one| Some(one.document.as_str()))),
     ];
-    as_owner(|| {
-        spi::connect(|spi| {
-            spi.run(
-                "INSERT INTO gundb.refused AS r (dot, chain, kind, reason, transaction)
+    let statement = "INSERT INTO gundb.refused AS r (dot, chain, kind, reason, transaction)
                  SELECT DISTINCT ON (dot, chain) dot, chain, kind, reason, transaction::jsonb
                    FROM unnest($1, $2, $3, $4, $5) AS new (dot, chain, kind, reason, transaction)
-                 ON CONFLICT (dot, chain) DO UPDATE SET tries = r.tries + 1",
-                &args,
-                Mode::Write,
-                0,
-            )
-            .map(drop)
-        })
-    })
+                 ON CONFLICT (dot, chain) DO UPDATE SET tries = r.tries + 1";
+Query::owner(Mode::Write).run(statement, &args)
 }
 
 /// Returns the tables of the streams in which transactions of these sites wait because a table has refused them.
 pub fn refusing_tables(sites: &BTreeSet<SiteId>) -> Result<Vec<pgrx::pg_sys::Oid>> {
     let statement = "SELECT DISTINCT s.site, t.relid::oid FROM gundb.staged s, gundb.stream_table t
                       WHERE s.kind = 'table' AND gundb.stream_id(t.name) IN (s.stream, gundb.stream_of(s.dot)) ORDER BY 2";
-    let table = |row: spi::Row| {
-        row.oid(2).filter(|_| row.uuid(1).is_some_and(|site| sites.contains(&SiteId(Uuid::from_bytes(site)))))
-    };
-    by_index(|| spi::connect(|spi| Ok(spi.run(statement, &[], Mode::Latest, 0)?.iter().filter_map(table).collect())))
+    let table = |row: Row| row.oid(2).filter(|_| row.site(1).is_some_and(|site| sites.contains(&site)));
+ by_index(|| Query::owner(Mode::Latest).filter_map(statement, &[], table))
 }

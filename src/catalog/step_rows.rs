@@ -1,8 +1,8 @@
 //! The statements by which a follower fits the rows of its tables to a step.
 
+use crate::catalog::query::{Query};
 use crate::catalog::argument::texts;
 use crate::catalog::table_label;
-use crate::catalog::tracked_schemas::select;
 use crate::error::Result;
 use crate::pg::guc::ReplicaRole;
 use crate::pg::spi::{self, Mode, arg};
@@ -19,7 +19,7 @@ pub fn set_pass_over(table: Oid, is_on: bool) -> Result<()> {
         false => format!("DROP TRIGGER IF EXISTS {name} ON {label}"),
     };
     let statements = [("\"!gundb_pass_over\"", "UPDATE OR DELETE"), ("zzz_gundb_pass_over", "INSERT")].map(statement);
-    spi::connect(|spi| statements.iter().try_for_each(|statement| spi.run_once(statement, Mode::Write).map(drop)))
+    Query::caller(Mode::Write).run_all_once(statements)
 }
 
 /// The rows of a default partition while they make room for a new partition.
@@ -37,18 +37,18 @@ pub fn take_default_rows(table: Oid) -> Result<Option<DefaultRows>> {
           FROM pg_partitioned_table p JOIN pg_attribute a ON a.attrelid = p.partrelid
          WHERE p.partrelid = $1 AND p.partdefid <> 0 AND a.attnum > 0 AND NOT a.attisdropped AND a.attgenerated = ''
          GROUP BY p.partrelid, p.partdefid";
-    let Some((delete, insert)) = select(statement, &[arg::oid(table)], |row| row.text(1).zip(row.text(2)))?.pop()
+    let Some((delete, insert)) = Query::caller(Mode::Latest).rows(statement, &[arg::oid(table)], |row| row.text(1).zip(row.text(2)))?.pop()
     else {
         return Ok(None);
     };
     let _replica = ReplicaRole::assume();
-    let take = |spi: &spi::Spi| Ok(spi.run_once(&delete, Mode::Write)?.iter().filter_map(|row| row.text(1)).collect());
-    Ok(Some(DefaultRows { insert, rows: spi::without_forced_row_security(|| spi::connect(take))? }))
+    let rows = spi::without_forced_row_security(|| Query::caller(Mode::Write).rows_once(&delete, |row| row.text(1)))?;
+Ok(Some(DefaultRows { insert, rows }))
 }
 
 impl DefaultRows {
     pub fn put_back(self) -> Result<()> {
         let (_replica, rows) = (ReplicaRole::assume(), [texts(self.rows.iter().map(|row| Some(row.as_str())))]);
-        spi::without_forced_row_security(|| spi::connect(|spi| spi.run(&self.insert, &rows, Mode::Write, 0).map(drop)))
+        spi::without_forced_row_security(|| Query::caller(Mode::Write).run(&self.insert, &rows))
     }
 }

@@ -1,7 +1,8 @@
 //! Streams: their tables, locks, privileges and triggers.
 
+use crate::catalog::query::{Query};
 use crate::catalog::extension;
-use crate::error::{Error, Result, internal, state};
+use crate::error::{Error, Result, state};
 use crate::pg::boundary::try_pg;
 use crate::pg::relation;
 use crate::pg::scan::Visibility;
@@ -23,17 +24,7 @@ pub struct StreamTable {
 
 /// Returns all streams that have a table here, by name.
 pub fn streams() -> Result<Vec<StreamTable>> {
-    spi::connect(|spi| {
-        let rows = spi.run("SELECT name, relid FROM gundb.stream_table ORDER BY name", &[], Mode::Read, 0)?;
-        rows.iter()
-            .map(|row| {
-                let (Some(name), Some(table)) = (row.text(1), row.oid(2)) else {
-                    return Err(internal("gundb.stream_table gave a NULL"));
-                };
-                Ok(StreamTable { stream: StreamId::of_name(&name), name, table })
-            })
-            .collect()
-    })
+Query::caller(Mode::Read).rows("SELECT name, relid FROM gundb.stream_table ORDER BY name", &[], |row| { let name = row.text(1)?; Some(StreamTable { stream: StreamId::of_name(&name), name, table: row.oid(2)? }) })
 }
 
 /// All streams that have a table here, by name.
@@ -101,7 +92,7 @@ pub fn is_being_restored() -> Result<bool> {
     let changes = CHANGES.get();
     let statement = "SELECT inhrelid FROM pg_catalog.pg_inherits WHERE inhparent = 'gundb.event'::pg_catalog.regclass
                      EXCEPT SELECT relid FROM gundb.stream_table";
-    let is_whole = spi::connect(|spi| Ok(spi.run(statement, &[], Mode::Latest, 1)?.is_empty()))?;
+    let is_whole = Ok(!Query::caller(Mode::Latest).exists(statement, &[])?)?;
     WHOLE_AT.set(is_whole.then_some(changes));
     Ok(!is_whole)
 }
@@ -112,7 +103,7 @@ pub fn is_beside_pg_restore() -> Result<bool> {
     let statement = "SELECT FROM pg_catalog.pg_stat_activity
                       WHERE datname = current_database() AND application_name = 'pg_restore'
                         AND current_setting('application_name') <> 'pg_restore'";
-    spi::connect(|spi| Ok(!spi.run(statement, &[], Mode::Read, 1)?.is_empty()))
+    Query::caller(Mode::Read).exists(statement, &[])
 }
 
 /// Invalidates the caches of [`current_streams`] and [`is_being_restored`].
@@ -176,17 +167,8 @@ pub fn stream_table(name: &str) -> Result<Option<Oid>> {
     const NAMED_LIKE_IT: &str = "SELECT t.relid FROM pg_catalog.pg_class c JOIN gundb.stream_table t ON t.relid = c.oid
           WHERE c.relname = $1::pg_catalog.name AND t.name = $1";
     const AMONG_ALL: &str = "SELECT relid FROM gundb.stream_table WHERE name = $1";
-    spi::with_latest_snapshot(|| {
-        spi::connect(|spi| {
-            let find = |statement| -> Result<Option<Oid>> {
-                Ok(spi.run(statement, &[arg::text(name)], Mode::Read, 1)?.first().and_then(|row| row.oid(1)))
-            };
-            match find(NAMED_LIKE_IT)? {
-                None if !tables_naming(name)?.is_empty() => find(AMONG_ALL),
-                found => Ok(found),
-            }
-        })
-    })
+    let find = |statement| Query::caller(Mode::Read).value(statement, &[arg::text(name)], Row::oid);
+ spi::with_latest_snapshot(|| match find(NAMED_LIKE_IT)? { None if !tables_naming(name)?.is_empty() => find(AMONG_ALL), found => Ok(found), })
 }
 
 /// Returns the tables whose stamp trigger names a stream, as of now. Among thousands of streams this is several times
@@ -195,32 +177,19 @@ pub fn tables_naming(name: &str) -> Result<Vec<Oid>> {
     let statement = "SELECT tgrelid FROM pg_catalog.pg_trigger
           WHERE tgfoid = $2 AND tgargs = (SELECT pg_catalog.convert_to($1, 'UTF8') || pg_catalog.decode('00', 'hex'))";
     let args = [arg::text(name), arg::oid(extension()?.stamp_function)];
-    spi::with_latest_snapshot(|| {
-        spi::connect(|spi| Ok(spi.run(statement, &args, Mode::Read, 0)?.iter().filter_map(|row| row.oid(1)).collect()))
-    })
+    Query::caller(Mode::Read).as_of_now().rows(statement, &args, |row| row.oid(1))
 }
 
 /// Returns the ids that a stream's table has more than once.
 pub fn repeated_ids(table: Oid, label: &str, at: Visibility) -> Result<BTreeSet<Uuid>> {
     let statement = format!("SELECT id FROM ONLY {label} GROUP BY id HAVING count(*) > 1");
-    let find = || {
-        spi::connect(|spi| {
-            let rows = spi.run(&statement, &[], Mode::Read, 0)?;
-            Ok(rows.iter().filter_map(|row| row.uuid(1)).map(Uuid::from_bytes).collect())
-        })
-    };
-    spi::as_table_owner(table, || match at {
-        Visibility::Latest => spi::with_latest_snapshot(find),
-        Visibility::Snapshot => find(),
-    })
+    let query = match at { Visibility::Latest => Query::table_owner(table, Mode::Read).as_of_now(), Visibility::Snapshot => Query::table_owner(table, Mode::Read), };
+ query.collect(&statement, &[], |row| row.id(1))
 }
 
 /// Returns whether a table belongs to a stream.
 pub fn is_stream_table(table: Oid) -> Result<bool> {
-    spi::connect(|spi| {
-        let rows = spi.run("SELECT 1 FROM gundb.stream_table WHERE relid = $1", &[arg::oid(table)], Mode::Read, 1)?;
-        Ok(!rows.is_empty())
-    })
+    Query::caller(Mode::Read).exists("SELECT 1 FROM gundb.stream_table WHERE relid = $1", &[arg::oid(table)])
 }
 
 /// A trigger that a stream requires.
@@ -235,10 +204,7 @@ pub struct Needed {
 
 /// Returns the stream that requires this trigger, because it is the table's only stamp or guard of its kind.
 pub fn stream_of_trigger(trigger: Oid) -> Result<Option<Needed>> {
-    spi::with_latest_snapshot(|| {
-        spi::connect(|spi| {
-            let rows = spi.run(
-                "WITH needed AS (
+    let statement = "WITH needed AS (
                      SELECT t.*, t.tgfoid = pg_catalog.to_regproc('gundb.stamp') AS stamps
                        FROM pg_catalog.pg_trigger t
                       WHERE t.tgrelid = (SELECT o.tgrelid FROM pg_catalog.pg_trigger o WHERE o.oid = $1)
@@ -255,39 +221,26 @@ pub fn stream_of_trigger(trigger: Oid) -> Result<Option<Needed>> {
                                    AND i.inhparent = 'gundb.event'::pg_catalog.regclass)
                     AND NOT EXISTS (
                             SELECT FROM needed other
-                             WHERE other.stamps = t.stamps AND other.tgtype = t.tgtype AND other.oid <> t.oid)",
-                &[arg::oid(trigger)],
-                Mode::Read,
-                1,
-            )?;
-            let needed = |row: Row| Some(Needed { label: row.text(1)?, name: row.text(2)?, stamps: row.bool(3)? });
-            Ok(rows.first().and_then(needed))
-        })
-    })
+                             WHERE other.stamps = t.stamps AND other.tgtype = t.tgtype AND other.oid <> t.oid)";
+let needed = |row: Row| Some(Needed { label: row.text(1)?, name: row.text(2)?, stamps: row.bool(3)? });
+            Query::caller(Mode::Read).as_of_now().first(statement, &[arg::oid(trigger)], needed)
 }
 
 /// Sets gundb's triggers on one table or all tables to ENABLE ALWAYS again. `pg_restore --disable-triggers`, for
 /// example, leaves them as plain triggers. Disabled triggers are left alone, because a restore may be in progress.
 /// Those that track a table are enabled too: a program that disables all triggers must not leave a gap in a history.
 pub fn repair_triggers(table: Option<Oid>) -> Result<()> {
-    spi::connect(|spi| {
-        let rows = spi.run(
-            "SELECT t.tgrelid::pg_catalog.regclass::text, pg_catalog.quote_ident(t.tgname)
+    let statement = "SELECT t.tgrelid::pg_catalog.regclass::text, pg_catalog.quote_ident(t.tgname)
                FROM pg_catalog.pg_trigger t
                JOIN pg_catalog.pg_proc p ON p.oid = t.tgfoid AND p.pronamespace = pg_catalog.to_regnamespace('gundb')
               WHERE t.tgrelid = coalesce($1, t.tgrelid) AND NOT t.tgisinternal
                 AND (t.tgenabled IN ('O', 'R') OR t.tgenabled = 'D' AND p.proname = 'track')
-                AND p.proname IN ('stamp', 'guard', 'maintain', 'guard_view', 'track', 'guard_tracked')",
-            &[arg::oid_or_null(table)],
-            Mode::Write,
-            0,
-        )?;
-        let found = rows.iter().filter_map(|row| Some((row.text(1)?, row.text(2)?))).collect::<Vec<_>>();
+                AND p.proname IN ('stamp', 'guard', 'maintain', 'guard_view', 'track', 'guard_tracked')";
+let found = Query::caller(Mode::Write).rows(statement, &[arg::oid_or_null(table)], |row| Some((row.text(1)?, row.text(2)?)))?;
         for (table, trigger) in found {
-            spi.run_once(&format!("ALTER TABLE {table} ENABLE ALWAYS TRIGGER {trigger}"), Mode::Write)?;
+            Query::caller(Mode::Write).run_once(&format!("ALTER TABLE {table} ENABLE ALWAYS TRIGGER {trigger}"))?;
         }
         Ok(())
-    })
 }
 
 /// Returns the stream's table if gundb finds events by this index: the primary key, or the one on id.
@@ -295,74 +248,40 @@ pub fn repair_triggers(table: Option<Oid>) -> Result<()> {
 /// It reads only PostgreSQL's catalogs, since DROP EXTENSION may already have dropped gundb's views.
 pub fn table_found_by(index: Oid) -> Result<Option<String>> {
     let parent = extension()?.event;
-    spi::with_latest_snapshot(|| {
-        spi::connect(|spi| {
-            let rows = spi.run(
-                "SELECT i.indrelid::pg_catalog.regclass::text
+    let statement = "SELECT i.indrelid::pg_catalog.regclass::text
                    FROM pg_catalog.pg_index i
                    JOIN pg_catalog.pg_inherits h ON h.inhrelid = i.indrelid AND h.inhparent = $2
                    JOIN pg_catalog.pg_attribute a ON a.attrelid = i.indrelid AND a.attname = 'id'
                   WHERE i.indexrelid = $1
-                    AND (i.indisprimary OR i.indisunique AND i.indkey[0] = a.attnum AND i.indexprs IS NOT NULL)",
-                &[arg::oid(index), arg::oid(parent)],
-                Mode::Read,
-                1,
-            )?;
-            Ok(rows.first().and_then(|row| row.text(1)))
-        })
-    })
+                    AND (i.indisprimary OR i.indisunique AND i.indkey[0] = a.attnum AND i.indexprs IS NOT NULL)";
+Query::caller(Mode::Read).as_of_now().value(statement, &[arg::oid(index), arg::oid(parent)], Row::text)
 }
 
 /// Returns whether the caller owns a table, directly or as a member of the owning role.
 pub fn may_own(table: Oid) -> Result<bool> {
     let statement = "SELECT pg_catalog.pg_has_role(relowner, 'USAGE') FROM pg_catalog.pg_class WHERE oid = $1";
-    let ask =
-        |spi: &spi::Spi| Ok(spi.run(statement, &[arg::oid(table)], Mode::Read, 1)?.first().and_then(|row| row.bool(1)));
-    // The statement's snapshot lacks a table that the worker, or the statement itself, has just created.
-    let answer = match spi::connect(ask)? {
-        None => spi::with_latest_snapshot(|| spi::connect(ask))?,
-        known => known,
-    };
-    Ok(answer == Some(true))
+    let args = [arg::oid(table)];
+ // The statement's snapshot lacks a table that the worker, or the statement itself, has just created.
+ match Query::caller(Mode::Read).value(statement, &args, Row::bool)? { Some(answer) => Ok(answer), None => Query::caller(Mode::Read).as_of_now().is_true(statement, &args), }
 }
 
 /// Returns whether the caller may run statements that require a database without sessions. The owner may, and for a
 /// template also everybody who may create databases.
 pub fn may_need_alone(database: Oid) -> Result<bool> {
-    spi::with_latest_snapshot(|| {
-        spi::connect(|spi| {
-            let rows = spi.run(
-                "SELECT pg_catalog.pg_has_role(d.datdba, 'USAGE') OR d.datistemplate AND r.rolcreatedb
-                   FROM pg_catalog.pg_database d, pg_catalog.pg_roles r WHERE d.oid = $1 AND r.rolname = current_user",
-                &[arg::oid(database)],
-                Mode::Read,
-                1,
-            )?;
-            Ok(rows.first().and_then(|row| row.bool(1)).unwrap_or(false))
-        })
-    })
+    let statement = "SELECT pg_catalog.pg_has_role(d.datdba, 'USAGE') OR d.datistemplate AND r.rolcreatedb
+                   FROM pg_catalog.pg_database d, pg_catalog.pg_roles r WHERE d.oid = $1 AND r.rolname = current_user";
+Query::caller(Mode::Read).as_of_now().is_true(statement, &[arg::oid(database)])
 }
 
 /// Returns whether the caller has a privilege on a table.
 pub fn has_privilege(table: Oid, privilege: &str) -> Result<bool> {
-    spi::connect(|spi| {
-        let rows = spi.run(
-            "SELECT pg_catalog.has_table_privilege($1, $2)",
-            &[arg::oid(table), arg::text(privilege)],
-            Mode::Read,
-            1,
-        )?;
-        Ok(rows.first().and_then(|row| row.bool(1)).unwrap_or(false))
-    })
+    Query::caller(Mode::Read).is_true("SELECT pg_catalog.has_table_privilege($1, $2)", &[arg::oid(table), arg::text(privilege)])
 }
 
 /// Returns whether row security applies to the caller's reads of a table.
 pub fn has_row_security(table: Oid) -> Result<bool> {
-    spi::connect(|spi| {
-        let statement = "SELECT pg_catalog.row_security_active($1)";
-        let rows = spi.run(statement, &[arg::oid(table)], Mode::Read, 1)?;
-        Ok(rows.first().and_then(|row| row.bool(1)).unwrap_or(true))
-    })
+    let statement = "SELECT pg_catalog.row_security_active($1)";
+        Ok(Query::caller(Mode::Read).value(statement, &[arg::oid(table)], Row::bool)?.unwrap_or(true))
 }
 
 /// Locks all appenders out of all streams until the end of the transaction. Returns the streams. The system stream is

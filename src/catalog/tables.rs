@@ -1,8 +1,9 @@
 //! The tables of streams: creating, truncating, dropping and detaching them.
 
+use crate::catalog::query::{Query};
 use crate::catalog::Feature;
 use crate::error::{Error, Result, internal, state};
-use crate::pg::spi::{self, Mode, Spi, arg, as_owner};
+use crate::pg::spi::{Mode, arg, Row};
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use pgrx::pg_sys::{self, Oid};
 
@@ -20,34 +21,18 @@ impl QualifiedName {
 
 /// Reads a name as PostgreSQL does: in lower case, unless it is quoted. The parts of a qualified name keep their dots.
 pub fn identifier(text: &str) -> Result<String> {
-    spi::connect(|spi| {
-        let rows = spi.run("SELECT array_to_string(parse_ident($1), '.')", &[arg::text(text)], Mode::Read, 1)?;
-        rows.first().and_then(|row| row.text(1)).ok_or_else(|| internal("parse_ident gave nothing"))
-    })
+    Query::caller(Mode::Read).value("SELECT array_to_string(parse_ident($1), '.')", &[arg::text(text)], Row::text)?.ok_or_else(|| internal("parse_ident gave nothing"))
 }
 
 /// Parses `table` or `schema.table` as an identifier. The defaults are the given name and the caller's current schema.
 /// The caller must be allowed to create tables there.
 pub fn qualified_name_of(as_table: Option<&str>, otherwise: &str) -> Result<QualifiedName> {
-    let current = spi::connect_as_caller(|spi| {
-        let rows = spi.run("SELECT pg_catalog.current_schema()::pg_catalog.text", &[], Mode::Read, 1)?;
-        Ok(rows.first().and_then(|row| row.text(1)))
-    })?;
-    spi::connect(|spi| {
-        let rows = spi.run(
-            "SELECT part[1], part[2], pg_catalog.cardinality(part)
-               FROM (SELECT CASE WHEN $1 IS NULL THEN '{}'::text[] ELSE pg_catalog.parse_ident($1) END AS part) AS p",
-            &[arg::text_or_null(as_table)],
-            Mode::Read,
-            1,
-        )?;
-        let row = rows.first().ok_or_else(|| internal("parse_ident gave nothing"))?;
-        let (schema, table) = match row.int4(3) {
-            Some(0) => (current, Some(otherwise.to_owned())),
-            Some(1) => (current, row.text(1)),
-            Some(2) => (row.text(1), row.text(2)),
-            _ => (None, None),
-        };
+    let current = Query::caller_with_own_path(Mode::Read).value("SELECT pg_catalog.current_schema()::pg_catalog.text", &[], Row::text)?;
+    let statement = "SELECT part[1], part[2], pg_catalog.cardinality(part)
+               FROM (SELECT CASE WHEN $1 IS NULL THEN '{}'::text[] ELSE pg_catalog.parse_ident($1) END AS part) AS p";
+ let parts = |row: Row| Some((row.text(1), row.text(2), row.int4(3)));
+ let (schema, table) = match Query::caller(Mode::Read).first(statement, &[arg::text_or_null(as_table)], parts)? {
+ Some((_, _, Some(0))) => (current, Some(otherwise.to_owned())), Some((table, _, Some(1))) => (current, table), Some((schema, table, Some(2))) => (schema, table), _ => (None, None), };
         let table = table
             .ok_or_else(|| Error::new(state::INVALID_NAME, "invalid table name; expected table or schema.table"))?;
         let schema = schema.ok_or_else(|| {
@@ -59,36 +44,21 @@ pub fn qualified_name_of(as_table: Option<&str>, otherwise: &str) -> Result<Qual
                 .hint("Use another schema: 'schema.table'.")
                 .into());
         }
-        let rows = spi.run(
-            "SELECT n.oid IS NOT NULL, pg_catalog.has_schema_privilege(n.oid, 'CREATE')
-               FROM (SELECT $1 AS name) AS s LEFT JOIN pg_catalog.pg_namespace n ON n.nspname = s.name",
-            &[arg::text(&schema)],
-            Mode::Read,
-            1,
-        )?;
-        let row = rows.first().ok_or_else(|| internal("pg_namespace gave nothing"))?;
-        if row.bool(1) != Some(true) {
-            return Err(Error::new(b"3F000", format!("schema \"{schema}\" does not exist")).into());
-        }
-        if row.bool(2) != Some(true) {
-            return Err(super::denied_schema(&schema)?);
-        }
-        Ok(QualifiedName { schema, table })
-    })
+        let statement = "SELECT n.oid IS NOT NULL, pg_catalog.has_schema_privilege(n.oid, 'CREATE')
+               FROM (SELECT $1 AS name) AS s LEFT JOIN pg_catalog.pg_namespace n ON n.nspname = s.name";
+ let facts = |row: Row| Some((row.bool(1)?, row.bool(2) == Some(true)));
+ let (exists, may_create) = Query::caller(Mode::Read).first(statement, &[arg::text(&schema)], facts)?.unwrap_or_default();
+ if !exists { return Err(Error::new(b"3F000", format!("schema \"{schema}\" does not exist")).into()); }
+ if !may_create { return Err(super::denied_schema(&schema)?); }
+ Ok(QualifiedName { schema, table })
+})
 }
 
 /// Returns the table at a place, if there is one.
 pub fn find_table(place: &QualifiedName) -> Result<Option<Oid>> {
-    spi::connect(|spi| {
-        let rows = spi.run(
-            "SELECT c.oid FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
-              WHERE n.nspname = $1 AND c.relname = $2",
-            &[arg::text(&place.schema), arg::text(&place.table)],
-            Mode::Read,
-            1,
-        )?;
-        Ok(rows.first().and_then(|row| row.oid(1)))
-    })
+    let statement = "SELECT c.oid FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+              WHERE n.nspname = $1 AND c.relname = $2";
+Query::caller(Mode::Read).value(statement, &[arg::text(&place.schema), arg::text(&place.table)], Row::oid)
 }
 
 /// Returns a table's qualified and quoted name. It is not cached, since schemas can be renamed.
@@ -116,19 +86,14 @@ pub fn quote_identifier(name: &str) -> String {
 
 /// Returns a table's qualified name, quoted only where necessary.
 pub fn quote_table(schema: &str, table: &str) -> Result<String> {
-    spi::connect(|spi| {
-        let statement = "SELECT pg_catalog.format('%I.%I', $1, $2)";
-        let rows = spi.run(statement, &[arg::text(schema), arg::text(table)], Mode::Read, 1)?;
-        rows.first().and_then(|row| row.text(1)).ok_or_else(|| internal("format gave nothing"))
-    })
+    let statement = "SELECT pg_catalog.format('%I.%I', $1, $2)";
+        Query::caller(Mode::Read).value(statement, &[arg::text(schema), arg::text(table)], Row::text)?.ok_or_else(|| internal("format gave nothing"))
 }
 
 /// Returns whether this database has a schema of this name.
 pub fn has_schema(name: &str) -> Result<bool> {
-    spi::connect(|spi| {
-        let statement = "SELECT FROM pg_catalog.pg_namespace WHERE nspname = $1";
-        Ok(!spi.run(statement, &[arg::text(name)], Mode::Read, 1)?.is_empty())
-    })
+    let statement = "SELECT FROM pg_catalog.pg_namespace WHERE nspname = $1";
+        Query::caller(Mode::Read).exists(statement, &[arg::text(name)])
 }
 
 pub fn quote_literal(text: &str) -> String {
@@ -169,9 +134,7 @@ pub fn create_stream_table(name: &str, place: &QualifiedName, kind: StreamKind) 
         StreamKind::Events => "site, ((lane::bigint) >> 16)",
         StreamKind::History => "pg_catalog.uuid_hash_extended(site, (lane::bigint) >> 16)",
     };
-    let created = as_owner(|| {
-        spi::connect(|spi| {
-            for statement in [
+    let statements = [
                 format!("CREATE TABLE {table} () INHERITS (gundb.event)"),
                 format!("ALTER TABLE {table} ADD PRIMARY KEY (site, lane, seq)"),
                 // An id is unique within a run. Other runs and sites may use the same id in another row.
@@ -224,103 +187,72 @@ fn has_lz4() -> bool {
 }
 
 /// Gives a stream's columns the comments of gundb.event, which a child table does not inherit.
-fn comment_columns(spi: &Spi, table: &str) -> Result<()> {
-    let statements = spi.run(
-        "SELECT pg_catalog.format('COMMENT ON COLUMN %s.%I IS %L', $1, a.attname, d.description)
+fn comment_columns(table: &str) -> Result<()> {
+let query = "SELECT pg_catalog.format('COMMENT ON COLUMN %s.%I IS %L', $1, a.attname, d.description)
            FROM pg_catalog.pg_attribute a
            JOIN pg_catalog.pg_description d ON d.objoid = a.attrelid AND d.objsubid = a.attnum
           WHERE a.attrelid = 'gundb.event'::pg_catalog.regclass AND d.classoid = 'pg_catalog.pg_class'::pg_catalog.regclass
-          ORDER BY a.attnum",
-        &[arg::text(table)],
-        Mode::Read,
-        0,
-    )?;
-    let statements = statements.iter().filter_map(|row| row.text(1)).collect::<Vec<_>>();
-    statements.iter().try_for_each(|statement| spi.run_once(statement, Mode::Write).map(drop))
+          ORDER BY a.attnum";
+let statements = Query::owner(Mode::Read).rows(query, &[arg::text(table)], |row| row.text(1))?;
+Query::owner(Mode::Write).run_all_once(statements)
 }
 
 /// Changes the owner of a table that gundb has created. Returns its oid.
-pub(super) fn hand_over(spi: &Spi, table: &str, role: Oid) -> Result<Oid> {
-    let rows = spi.run(
-        "SELECT pg_catalog.pg_get_userbyid($1)::text, $2::pg_catalog.regclass::oid",
-        &[arg::oid(role), arg::text(table)],
-        Mode::Write,
-        1,
-    )?;
-    let row = rows.first().ok_or_else(|| internal("the new table is gone"))?;
-    let (Some(role), Some(oid)) = (row.text(1), row.oid(2)) else {
-        return Err(internal("the new table is gone"));
-    };
-    spi.run_once(&format!("ALTER TABLE {table} OWNER TO {}", quote_identifier(&role)), Mode::Write)?;
-    Ok(oid)
+pub(super) fn hand_over(table: &str, role: Oid) -> Result<Oid> {
+let statement = "SELECT pg_catalog.pg_get_userbyid($1)::text, $2::pg_catalog.regclass::oid";
+ let found = Query::owner(Mode::Write).first(statement, &[arg::oid(role), arg::text(table)], |row| row.text(1).zip(row.oid(2)))?;
+ let (role, oid) = found.ok_or_else(|| internal("the new table is gone"))?;
+ Query::owner(Mode::Write).run_once(&format!("ALTER TABLE {table} OWNER TO {}", quote_identifier(&role)))?;
+ Ok(oid)
 }
 
 pub fn truncate(table: Oid) -> Result<()> {
     let label = table_label(table)?;
-    spi::connect(|spi| spi.run_once(&format!("TRUNCATE {label}"), Mode::Write).map(drop))
+    Query::caller(Mode::Write).run_once(&format!("TRUNCATE {label}"))
 }
 
 /// Resets all consumers to the beginning, and deletes signatures and the records of multi-stream transactions.
 pub fn reset_positions() -> Result<()> {
-    spi::connect(|spi| {
-        spi.run_once("UPDATE gundb.consumer_state SET position = '{}'", Mode::Write)?;
+    Query::caller(Mode::Write).run_once("UPDATE gundb.consumer_state SET position = '{}'")?;
         if Feature::SkippedEvents.is_installed() {
-            spi.run_once("TRUNCATE gundb.consumer_skipped", Mode::Write)?;
+            Query::caller(Mode::Write).run_once("TRUNCATE gundb.consumer_skipped")?;
         }
         if Feature::Parking.is_installed() {
-            spi.run_once("TRUNCATE gundb.consumer_parked", Mode::Write)?;
-            spi.run_once("UPDATE gundb.consumer_watch SET examined = NULL", Mode::Write)?;
+            Query::caller(Mode::Write).run_once("TRUNCATE gundb.consumer_parked")?;
+            Query::caller(Mode::Write).run_once("UPDATE gundb.consumer_watch SET examined = NULL")?;
         }
         if Feature::Signatures.is_installed() {
-            spi.run_once("TRUNCATE gundb.signature", Mode::Write)?;
+            Query::caller(Mode::Write).run_once("TRUNCATE gundb.signature")?;
         }
-        spi.run_once(&format!("TRUNCATE {}", super::span_tables()?.join(", ")), Mode::Write).map(drop)
-    })
+        Query::caller(Mode::Write).run_once(&format!("TRUNCATE {}", super::span_tables()?.join(", ")))
 }
 
 /// Drops a stream's table, unless something depends on it.
 pub fn drop_table(table: Oid) -> Result<()> {
     let label = table_label(table)?;
-    spi::connect(|spi| spi.run_once(&format!("DROP TABLE {label}"), Mode::Write).map(drop))
+    Query::caller(Mode::Write).run_once(&format!("DROP TABLE {label}"))
 }
 
 /// Turns a stream's table into a plain one, with plain column types and without triggers.
 pub fn detach_table(table: Oid) -> Result<()> {
     let label = table_label(table)?;
-    spi::connect(|spi| {
-        let rows = spi.run(
-            "SELECT i.indexrelid::pg_catalog.regclass::text FROM pg_catalog.pg_index i
+    let query = Query::caller(Mode::Write);
+ let on_lane = "SELECT i.indexrelid::pg_catalog.regclass::text FROM pg_catalog.pg_index i
               WHERE i.indrelid = $1 AND i.indexprs IS NOT NULL
-                AND pg_catalog.pg_get_indexdef(i.indexrelid) ~ '[(].?lane.?[)]::bigint'",
-            &[arg::oid(table)],
-            Mode::Write,
-            0,
-        )?;
-        let expressions = rows.iter().filter_map(|row| row.text(1)).collect::<Vec<_>>();
-        for index in expressions {
-            spi.run_once(&format!("DROP INDEX {index}"), Mode::Write)?;
-        }
-        let of_scope = "SELECT FROM pg_catalog.pg_trigger WHERE tgrelid = $1 AND tgname = 'gundb_guard_tracked'";
-        if !spi.run(of_scope, &[arg::oid(table)], Mode::Write, 1)?.is_empty() {
-            spi.run_once(&format!("DROP TRIGGER gundb_guard_tracked ON {label}"), Mode::Write)?;
-        }
-        for statement in [
-            format!("DROP TRIGGER IF EXISTS zz_gundb_stamp ON {label}"),
-            format!("DROP TRIGGER IF EXISTS gundb_guard ON {label}"),
-            format!("DROP TRIGGER IF EXISTS gundb_guard_truncate ON {label}"),
-            format!("ALTER TABLE {label} NO INHERIT gundb.event"),
-            format!(
-                "ALTER TABLE {label} ALTER COLUMN lane TYPE text USING lane::text,
+                AND pg_catalog.pg_get_indexdef(i.indexrelid) ~ '[(].?lane.?[)]::bigint'";
+ for index in query.rows(on_lane, &[arg::oid(table)], |row| row.text(1))? { query.run_once(&format!("DROP INDEX {index}"))?; }
+ let of_scope = "SELECT FROM pg_catalog.pg_trigger WHERE tgrelid = $1 AND tgname = 'gundb_guard_tracked'";
+ if query.exists(of_scope, &[arg::oid(table)])? { query.run_once(&format!("DROP TRIGGER gundb_guard_tracked ON {label}"))?; }
+ query.run_all_once([
+ format!("DROP TRIGGER IF EXISTS zz_gundb_stamp ON {label}"), format!("DROP TRIGGER IF EXISTS gundb_guard ON {label}"), format!("DROP TRIGGER IF EXISTS gundb_guard_truncate ON {label}"), format!("ALTER TABLE {label} NO INHERIT gundb.event"),
+        format!(
+            "ALTER TABLE {label} ALTER COLUMN lane TYPE text USING lane::text,
                                      ALTER COLUMN hlc TYPE text USING hlc::text,
                                      ALTER COLUMN xact TYPE text USING xact::text,
                                      ALTER COLUMN chain TYPE text USING chain::text"
-            ),
-        ] {
-            spi.run_once(&statement, Mode::Write)?;
-        }
-        // The owner of a history may not create in its schema.
-        as_owner(|| spi.run_once(&format!("CREATE INDEX ON {label} (id)"), Mode::Write).map(drop))
-    })
+        ), ])?;
+ // The owner of a history may not create in its schema.
+ Query::owner(Mode::Write).run_once(&format!("CREATE INDEX ON {label} (id)"))
 }
 
 /// Gives the table of a stream that has arrived to the role `gundb.stream_owner`, if that is set.
@@ -331,10 +263,7 @@ pub fn give_to_stream_owner(place: &QualifiedName) -> Result<()> {
            FROM pg_db_role_setting s JOIN pg_database d ON d.oid = s.setdatabase, pg_options_to_table(s.setconfig) o
           WHERE d.datname = current_database() AND s.setrole = 0 AND o.option_name = $1),
         (SELECT setting FROM pg_settings WHERE name = $1 AND source <> 'database')), '')";
-    super::private::ask(|spi| {
-        let rows = spi.run(statement, &[arg::text("gundb.stream_owner")], Mode::Read, 1)?;
-        let Some(role) = rows.first().and_then(|row| row.text(1)) else { return Ok(()) };
-        spi.run_once(&format!("ALTER TABLE {} OWNER TO {}", place.quoted(), quote_identifier(&role)), Mode::Write)
-            .map(drop)
-    })
+    let role = Query::owner(Mode::Read).as_of_now().value(statement, &[arg::text("gundb.stream_owner")], Row::text)?;
+ let Some(role) = role else { return Ok(()) };
+ Query::owner(Mode::Write).as_of_now().run_once(&format!("ALTER TABLE {} OWNER TO {}", place.quoted(), quote_identifier(&role)))
 }

@@ -1,7 +1,8 @@
 //! Facts that decide whether a table can be tracked.
 
+use crate::catalog::query::{Query};
 use crate::error::{Error, Result, state};
-use crate::pg::spi::{self, Mode, Row, arg};
+use crate::pg::spi::{Mode, Row, arg};
 use pgrx::pg_sys::Oid;
 
 /// Facts that decide whether a table can be tracked.
@@ -117,9 +118,7 @@ pub fn trackable(table: Oid) -> Result<Trackable> {
                     ORDER BY s.i LIMIT 1) u ON true
          WHERE c.oid = $1"
     );
-    spi::connect(|spi| {
-        let rows = spi.run(&facts, &[arg::oid(table)], Mode::Latest, 1)?;
-        let trackable = |row: Row| {
+    let trackable = |row: Row| {
             Some(Trackable {
                 name: row.text(1)?,
                 kind: row.text(2)?,
@@ -145,8 +144,7 @@ pub fn trackable(table: Oid) -> Result<Trackable> {
         };
         let missing =
             || Error::new(state::UNDEFINED_TABLE, format!("relation with OID {} does not exist", table.to_u32()));
-        Ok(rows.first().and_then(trackable).ok_or_else(missing)?)
-    })
+        Query::caller(Mode::Latest).first(&facts, &[arg::oid(table)], trackable)?.ok_or_else(missing)
 }
 
 /// Returns the tables that have a trigger with this function and may have lost their key, each with whether it has any.
@@ -160,8 +158,5 @@ pub fn tracked_with_doubtful_key(track_function: Oid) -> Result<Vec<(Oid, bool)>
                     SELECT FROM pg_catalog.pg_attribute a WHERE a.attrelid = t.tgrelid AND a.attisdropped))",
         key_index_of("t.tgrelid")
     );
-    spi::connect(|spi| {
-        let rows = spi.run(&statement, &[arg::oid(track_function)], Mode::Latest, 0)?;
-        Ok(rows.iter().filter_map(|row| row.oid(1).zip(row.bool(2))).collect())
-    })
+    Query::caller(Mode::Latest).rows(&statement, &[arg::oid(track_function)], |row| row.oid(1).zip(row.bool(2)))
 }

@@ -1,9 +1,10 @@
 //! Tracked tables: their triggers and streams, and the statements that append their events.
 
+use crate::catalog::query::{Query};
 use crate::catalog::argument::{oids, texts};
 use crate::catalog::{extension, quote_literal, table_label};
 use crate::error::{Error, Result, internal, state};
-use crate::pg::spi::{self, Mode, arg};
+use crate::pg::spi::{self, Mode, arg, Row};
 use crate::pg::{datum, partition};
 use gundb_core::{StreamId, StreamName};
 use pgrx::pg_sys::{self, Oid};
@@ -42,7 +43,7 @@ pub fn append_row_events(label: &str, events: &[RowEvent], meta: &str) -> Result
          SELECT e.type, e.key, e.data::pg_catalog.jsonb, e.id, e.meta::pg_catalog.jsonb
            FROM unnest($1, $2, $3, $4, $5) AS e (type, key, data, id, meta)"
     );
-    spi::connect(|spi| spi.run(&statement, &args, Mode::Write, 0).map(drop))
+    Query::caller(Mode::Write).run(&statement, &args)
 }
 
 /// Returns the table that a stream has the events of, if there is one.
@@ -66,16 +67,11 @@ pub fn ensure_tracked_schema() -> Result<()> {
     if unsafe { pg_sys::get_namespace_oid(c"tracked".as_ptr(), true) } != Oid::INVALID {
         return Ok(());
     }
-    spi::as_owner(|| {
-        spi::connect(|spi| {
-            spi.run_once(&format!("CREATE SCHEMA {SCHEMA}"), Mode::Write)?;
-            super::revoke_all_on_schema(SCHEMA)?;
-            spi.run_once(&format!("GRANT USAGE ON SCHEMA {SCHEMA} TO PUBLIC"), Mode::Write)?;
-            let comment =
-                "COMMENT ON SCHEMA tracked IS 'Histories of tracked tables: a stream for each (gundb.track_table)'";
-            spi.run_once(comment, Mode::Write).map(drop)
-        })
-    })
+    Query::owner(Mode::Write).run_once(&format!("CREATE SCHEMA {SCHEMA}"))?;
+ super::revoke_all_on_schema(SCHEMA)?;
+ Query::owner(Mode::Write).run_once(&format!("GRANT USAGE ON SCHEMA {SCHEMA} TO PUBLIC"))?;
+ let comment = "COMMENT ON SCHEMA tracked IS 'Histories of tracked tables: a stream for each (gundb.track_table)'";
+ Query::owner(Mode::Write).run_once(comment)
 }
 
 /// Creates the index by which the inserts, deletes and reverts of a key are found among its many updates.
@@ -84,7 +80,7 @@ pub fn index_history(stream_table: Oid) -> Result<()> {
         "CREATE INDEX ON {} (key, hlc) WHERE key IS NOT NULL AND type <> 'Updated'",
         table_label(stream_table)?
     );
-    spi::as_owner(|| spi::connect(|spi| spi.run_once(&statement, Mode::Write).map(drop)))
+    Query::owner(Mode::Write).run_once(&statement)
 }
 
 /// Gives a stream's table to the owner of a tracked table, and moves it among the histories.
@@ -96,12 +92,8 @@ pub fn adopt_history(stream_table: Oid, table: Oid) -> Result<()> {
     // SAFETY: reads the current user.
     let (label, owner) =
         (table_label(stream_table)?, spi::as_table_owner(table, || Ok(unsafe { pg_sys::GetUserId() }))?);
-    spi::as_owner(|| {
-        spi::connect(|spi| {
-            super::tables::hand_over(spi, &label, owner)?;
-            spi.run_once(&format!("ALTER TABLE {label} SET SCHEMA {SCHEMA}"), Mode::Write).map(drop)
-        })
-    })
+    super::tables::hand_over(&label, owner)?;
+Query::owner(Mode::Write).run_once(&format!("ALTER TABLE {label} SET SCHEMA {SCHEMA}"))
 }
 
 /// Returns the quoted names of the user's triggers that fire for rows of other sites.
@@ -109,7 +101,7 @@ pub fn replica_triggers(table: Oid) -> Result<Vec<String>> {
     let statement = "SELECT quote_ident(t.tgname) FROM pg_trigger t
                       WHERE t.tgrelid = $1 AND t.tgenabled IN ('A', 'R') AND t.tgfoid <> $2 ORDER BY 1";
     let args = [arg::oid(table), arg::oid(extension()?.track_function)];
-    spi::connect(|spi| Ok(spi.run(statement, &args, Mode::Read, 0)?.iter().filter_map(|row| row.text(1)).collect()))
+    Query::caller(Mode::Read).rows(statement, &args, |row| row.text(1))
 }
 
 /// Keeps others than gundb from appending to a history.
@@ -122,7 +114,7 @@ pub fn guard_history(history: Oid) -> Result<()> {
         ),
         format!("ALTER TABLE {label} ENABLE ALWAYS TRIGGER gundb_guard_tracked"),
     ];
-    spi::as_owner(|| spi::connect(|spi| statements.iter().try_for_each(|one| spi.run_once(one, Mode::Write).map(drop))))
+    Query::owner(Mode::Write).run_all_once(statements)
 }
 
 /// Creates the triggers that track a table, and the one that protects its stream. A blank copy has them already.
@@ -131,8 +123,7 @@ pub fn create_track_triggers(table: Oid, stream_table: Oid, arguments: &[String]
     guard_history(stream_table)?;
     let table = table_label(table)?;
     let arguments = arguments.iter().map(|argument| quote_literal(argument)).collect::<Vec<_>>().join(", ");
-    spi::connect(|spi| {
-        for statement in [
+    Query::caller(Mode::Write).run_all_once([
             format!(
                 "CREATE OR REPLACE TRIGGER gundb_track AFTER INSERT OR UPDATE OR DELETE ON {table}
                      FOR EACH ROW EXECUTE FUNCTION gundb.track({arguments})"
@@ -144,25 +135,20 @@ pub fn create_track_triggers(table: Oid, stream_table: Oid, arguments: &[String]
             format!(
                 "ALTER TABLE {table} ENABLE ALWAYS TRIGGER gundb_track, ENABLE ALWAYS TRIGGER gundb_track_truncate"
             ),
-        ] {
-            spi.run_once(&statement, Mode::Write)?;
-        }
-        Ok(())
-    })
+        ])
+}
 }
 
 /// Changes the arguments of the trigger that tracks a table.
 pub fn replace_track_arguments(table: Oid, arguments: &[String]) -> Result<()> {
     let table = table_label(table)?;
     let arguments = arguments.iter().map(|argument| quote_literal(argument)).collect::<Vec<_>>().join(", ");
-    spi::connect(|spi| {
-        let replace = format!(
+    let replace = format!(
             "CREATE OR REPLACE TRIGGER gundb_track AFTER INSERT OR UPDATE OR DELETE ON {table}
                  FOR EACH ROW EXECUTE FUNCTION gundb.track({arguments})"
         );
-        spi.run_once(&replace, Mode::Write)?;
-        spi.run_once(&format!("ALTER TABLE {table} ENABLE ALWAYS TRIGGER gundb_track"), Mode::Write).map(drop)
-    })
+        Query::caller(Mode::Write).run_once(&replace)?;
+        Query::caller(Mode::Write).run_once(&format!("ALTER TABLE {table} ENABLE ALWAYS TRIGGER gundb_track"))
 }
 
 /// Returns all tracked tables, each with the name of its stream.
@@ -171,17 +157,10 @@ pub fn tracked_tables() -> Result<Vec<(Oid, String)>> {
     if function == Oid::INVALID {
         return Ok(Vec::new());
     }
-    spi::connect(|spi| {
-        let rows = spi.run(
-            "SELECT t.tgrelid, pg_catalog.convert_from(
+    let statement = "SELECT t.tgrelid, pg_catalog.convert_from(
                         pg_catalog.substr(t.tgargs, 1, position(pg_catalog.decode('00', 'hex') IN t.tgargs) - 1), 'UTF8')
-               FROM pg_catalog.pg_trigger t WHERE t.tgfoid = $1 AND t.tgnargs > 0 AND t.tgparentid = 0",
-            &[arg::oid(function)],
-            Mode::Latest,
-            0,
-        )?;
-        Ok(rows.iter().filter_map(|row| Some((row.oid(1)?, row.text(2)?))).collect())
-    })
+               FROM pg_catalog.pg_trigger t WHERE t.tgfoid = $1 AND t.tgnargs > 0 AND t.tgparentid = 0";
+Query::caller(Mode::Latest).rows(statement, &[arg::oid(function)], |row| Some((row.oid(1)?, row.text(2)?)))
 }
 
 /// Returns whether a table is tracked. Takes no lock on it.
@@ -194,30 +173,21 @@ pub fn is_any_tracked(tables: &[Oid]) -> Result<bool> {
     let statement = "SELECT 1 FROM pg_catalog.pg_trigger t
                       WHERE t.tgrelid = ANY ($1) AND t.tgfoid = $2 AND t.tgnargs > 0 AND t.tgparentid = 0";
     let args = [oids(tables), arg::oid(extension()?.track_function)];
-    spi::connect(|spi| Ok(!spi.run(statement, &args, Mode::Latest, 1)?.is_empty()))
+    Query::caller(Mode::Latest).exists(statement, &args)
 }
 
 /// Returns the tracked table that needs this trigger.
 pub fn tracked_by(trigger: Oid) -> Result<Option<String>> {
-    spi::connect(|spi| {
-        let rows = spi.run(
-            "SELECT t.tgrelid FROM pg_catalog.pg_trigger t
-              WHERE t.oid = $1 AND t.tgfoid = pg_catalog.to_regproc('gundb.track')",
-            &[arg::oid(trigger)],
-            Mode::Latest,
-            1,
-        )?;
-        rows.first().and_then(|row| row.oid(1)).map(|table| quoted_table(partition::root(table)?)).transpose()
-    })
+    let statement = "SELECT t.tgrelid FROM pg_catalog.pg_trigger t
+              WHERE t.oid = $1 AND t.tgfoid = pg_catalog.to_regproc('gundb.track')";
+Query::caller(Mode::Latest).value(statement, &[arg::oid(trigger)], Row::oid)?.map(|table| quoted_table(partition::root(table)?)).transpose()
 }
 
 /// Raises an error if a trigger that tracks this table is disabled.
 pub fn refuse_if_not_tracking(table: Oid) -> Result<()> {
-    let is_disabled = spi::connect(|spi| {
-        let statement = "SELECT 1 FROM pg_catalog.pg_trigger t
+let statement = "SELECT 1 FROM pg_catalog.pg_trigger t
                           WHERE t.tgrelid = $1 AND t.tgfoid = pg_catalog.to_regproc('gundb.track') AND t.tgenabled = 'D'";
-        Ok(!spi.run(statement, &[arg::oid(table)], Mode::Latest, 1)?.is_empty())
-    })?;
+        let is_disabled = Query::caller(Mode::Latest).exists(statement, &[arg::oid(table)])?;
     if !is_disabled {
         return Ok(());
     }
@@ -243,18 +213,10 @@ pub fn drop_track_triggers(table: Oid, stream_table: Option<Oid>) -> Result<()> 
     super::scope_children::drop_scope_triggers(table)?;
     let (has_series, label) = (super::has_series_trigger(table)?, table_label(table)?);
     let stream = stream_table.map(table_label).transpose()?;
-    spi::connect(|spi| {
-        for trigger in ["gundb_track", "gundb_track_truncate"] {
-            spi.run_once(&format!("DROP TRIGGER IF EXISTS {trigger} ON {label}"), Mode::Write)?;
-        }
-        if has_series {
-            spi.run_once(&format!("DROP TRIGGER gundb_series ON {label}"), Mode::Write)?;
-        }
-        if let Some(stream) = stream {
-            spi.run_once(&format!("DROP TRIGGER IF EXISTS gundb_guard_tracked ON {stream}"), Mode::Write)?;
-        }
-        Ok(())
-    })?;
+    let query = Query::caller(Mode::Write);
+ for trigger in ["gundb_track", "gundb_track_truncate"] { query.run_once(&format!("DROP TRIGGER IF EXISTS {trigger} ON {label}"))?; }
+ if has_series { query.run_once(&format!("DROP TRIGGER gundb_series ON {label}"))?; }
+ if let Some(stream) = stream { query.run_once(&format!("DROP TRIGGER IF EXISTS gundb_guard_tracked ON {stream}"))?; }
     super::drop_truncate_triggers(table)
 }
 
@@ -272,14 +234,11 @@ pub fn quoted_table(table: Oid) -> Result<String> {
 
 /// Returns the name for the stream of a table: that of the table, after that of its schema if this is not `public`.
 pub fn stream_name_of_table(table: Oid) -> Result<String> {
-    let name = spi::connect(|spi| {
-        let statement =
+let statement =
             "SELECT CASE n.nspname WHEN 'public' THEN c.relname ELSE n.nspname || '.' || c.relname END::text
                            FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
                           WHERE c.oid = $1";
-        let rows = spi.run(statement, &[arg::oid(table)], Mode::Latest, 1)?;
-        rows.first().and_then(|row| row.text(1)).ok_or_else(|| internal("a table is gone"))
-    })?;
+        let name = Query::caller(Mode::Latest).value(statement, &[arg::oid(table)], Row::text)?.ok_or_else(|| internal("a table is gone"))?;
     Ok(shortened(name))
 }
 
@@ -312,17 +271,17 @@ pub fn have_user_triggers(tables: impl Iterator<Item = Oid>) -> Result<bool> {
                         -- The trigger of pg_repack only inserts into a table of its own.
                         AND (p.probin LIKE '%pg_repack' AND p.prosrc = 'repack_trigger') IS NOT TRUE";
     let args = [arg::array(pg_sys::OIDOID, tables.map(|table| Some(table.into())))];
-    spi::connect(|spi| Ok(!spi.run(statement, &args, Mode::Latest, 1)?.is_empty()))
+    Query::caller(Mode::Latest).exists(statement, &args)
 }
 
 /// Returns whether other tables inherit from a table, or are its partitions. Takes no lock on it.
 pub fn has_children(table: Oid) -> Result<bool> {
     let statement = "SELECT FROM pg_catalog.pg_inherits WHERE inhparent = $1";
-    spi::connect(|spi| Ok(!spi.run(statement, &[arg::oid(table)], Mode::Latest, 1)?.is_empty()))
+    Query::caller(Mode::Latest).exists(statement, &[arg::oid(table)])
 }
 
 /// Returns whether a table has no rows by now.
 pub fn is_empty(table: Oid) -> Result<bool> {
     let statement = format!("SELECT FROM {} LIMIT 1", super::rows_label(table)?);
-    spi::as_table_owner(table, || spi::connect(|spi| Ok(spi.run(&statement, &[], Mode::Latest, 1)?.is_empty())))
+    Ok(!Query::table_owner(table, Mode::Latest).exists(&statement, &[])?)
 }

@@ -1,8 +1,9 @@
 //! The texts and names that tell from which sequences the defaults of tables draw. Nothing here waits for a table.
 
+use crate::catalog::query::{Query};
+use crate::pg::spi::{Mode};
 use crate::catalog::argument::oids;
 use crate::catalog::text_array_arg;
-use crate::catalog::tracked_schemas::select;
 use crate::error::Result;
 use pgrx::pg_sys::Oid;
 
@@ -20,7 +21,7 @@ pub fn column_defaults(tables: &[Oid]) -> Result<Vec<ColumnDefault>> {
           LEFT JOIN pg_attrdef f ON (f.adrelid, f.adnum) = (a.attrelid, a.attnum)
          WHERE a.attrelid = ANY ($1) AND a.attnum > 0 AND a.attgenerated = ''
            AND coalesce(f.adbin, t.typdefaultbin) IS NOT NULL";
-    select(statement, &[oids(tables)], |row| {
+    Query::caller(Mode::Latest).rows(statement, &[oids(tables)], |row| {
         Some(ColumnDefault { table: row.oid(1)?, column: row.text(2)?, expression: row.text(3)? })
     })
 }
@@ -40,7 +41,7 @@ pub fn function_bodies(names: &[String]) -> Result<Vec<(String, String, String)>
                           FROM pg_depend d LEFT JOIN pg_class c ON d.refclassid = c.tableoid AND d.refobjid = c.oid
                          WHERE d.classid = p.tableoid AND d.objid = p.oid) u
          WHERE p.proname = ANY ($1::name[]) AND n.nspname NOT IN ('pg_catalog', 'gundb')";
-    select(statement, &[text_array_arg(Some(names))], |row| Some((row.text(1)?, row.text(2)?, row.text(3)?)))
+    Query::caller(Mode::Latest).rows(statement, &[text_array_arg(Some(names))], |row| Some((row.text(1)?, row.text(2)?, row.text(3)?)))
 }
 
 /// A sequence from which a default may draw.
@@ -70,7 +71,7 @@ pub fn all_sequences(shared: &[Oid]) -> Result<Vec<DrawnSequence>> {
          WHERE c.relpersistence <> 't' AND n.nspname <> 'gundb'
            AND NOT EXISTS (SELECT FROM pg_depend d WHERE d.classid = c.tableoid AND d.objid = c.oid AND d.deptype = 'e')
          ORDER BY 2, 3";
-    select(statement, &[oids(shared)], |row| {
+    Query::caller(Mode::Latest).rows(statement, &[oids(shared)], |row| {
         Some(DrawnSequence {
             oid: row.oid(1)?,
             schema: row.text(2)?,

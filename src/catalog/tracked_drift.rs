@@ -1,21 +1,23 @@
 //! Queries that compare this site's tables with those that other sites have declared. None locks a user's table.
 
-use crate::catalog::tracked_schemas::{IS_PLAIN_TABLE, select};
-use crate::catalog::{epoch_clock, system_table};
+use crate::catalog::query::{Query};
+use crate::catalog::tracked_schemas::{IS_PLAIN_TABLE};
+use crate::catalog::{epoch_clock, Feature};
 use crate::error::Result;
-use crate::pg::spi::{Arg, Row, arg, as_owner};
+use crate::pg::spi::{Row, arg, Mode};
 use gundb_core::tracked::TABLE_TRACKED;
 use gundb_core::tracked::schema::SCHEMA_TRACKED;
 use gundb_core::{Clock, SiteId};
 use pgrx::pg_sys::Oid;
-use uuid::Uuid;
+
+const DEFINITIONS: Query = Query::owner(Mode::Latest).needs(Feature::Definitions);
 
 /// Returns the existing schemas for which `track_schema` was called here.
 pub fn tracked_schemas() -> Result<Vec<String>> {
     let statement = "SELECT DISTINCT d.key FROM gundb.definition d
                       WHERE d.type = $1 AND d.site IN (SELECT site FROM gundb.own_run)
                         AND d.key::name IN (SELECT nspname FROM pg_namespace) ORDER BY 1";
-    definitions(statement, &[arg::text(SCHEMA_TRACKED)], |row| row.text(1))
+    DEFINITIONS.rows(statement, &[arg::text(SCHEMA_TRACKED)], |row| row.text(1))
 }
 
 /// The stream of a table that some site tracks, or has tracked.
@@ -29,7 +31,7 @@ pub struct DeclaredHistory {
 pub fn declared_histories() -> Result<Vec<DeclaredHistory>> {
     let statement = "SELECT d.key, bool_or(d.site IN (SELECT site FROM gundb.own_run)) FROM gundb.definition d
                       WHERE d.type = $1 AND NOT d.data ? 'scope' GROUP BY 1 ORDER BY 1";
-    definitions(statement, &[arg::text(TABLE_TRACKED)], |row| {
+    DEFINITIONS.filter_map(statement, &[arg::text(TABLE_TRACKED)], |row| {
         Some(DeclaredHistory { stream: row.text(1)?, was_own: row.bool(2)? })
     })
 }
@@ -52,7 +54,7 @@ pub fn namesakes_of_histories() -> Result<Vec<UntrackedTable>> {
             AND NOT EXISTS (SELECT FROM pg_trigger t WHERE t.tgrelid = c.oid AND t.tgfoid = 'gundb.track'::regproc)
           ORDER BY 2, 3"
     );
-    definitions(&statement, &[], |row| {
+    DEFINITIONS.rows(&statement, &[], |row| {
         Some(UntrackedTable { oid: row.oid(1)?, schema: row.text(2)?, name: row.text(3)? })
     })
 }
@@ -71,11 +73,8 @@ pub fn column_drops(stream: &str, property: &str) -> Result<Vec<(SiteId, Clock)>
         SELECT site, lane, epoch FROM dropped
          WHERE site IN (SELECT site FROM first UNION SELECT site FROM gundb.own_run) ORDER BY hlc";
     let args = [arg::text(stream), arg::text(TABLE_TRACKED), arg::text(property)];
-    let epoch = |row: Row| Some((SiteId(Uuid::from_bytes(row.uuid(1)?)), row.lane(2)?.run(), row.int8(3)? as u64));
-    let drops = definitions(statement, &args, epoch)?.into_iter();
+    let epoch = |row: Row| Some((row.site(1)?, row.lane(2)?.run(), row.int8(3)? as u64));
+    let drops = DEFINITIONS.rows(statement, &args, epoch)?.into_iter();
     drops.map(|(site, run, number)| Ok((site, epoch_clock(&site, run, number)?.unwrap_or_default()))).collect()
 }
 
-fn definitions<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
-    if system_table()?.is_none() { Ok(Vec::new()) } else { as_owner(|| select(statement, args, of_row)) }
-}

@@ -1,15 +1,19 @@
 //! Late rows: rows of tracked tables that do not show all of their events yet (`gundb.table_late`).
 
+use crate::catalog::query::{Query};
 use crate::catalog::argument::{dots, hlcs, int8s, texts};
 use crate::catalog::{Feature, PartId};
 use crate::error::Result;
 use crate::pg::attempt::AttemptError;
-use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner};
+use crate::pg::spi::{Mode, Row, arg};
 use gundb_core::StreamId;
 use gundb_core::retry::RETRY_PAUSE_MAX;
 use gundb_core::{Clock, Dot, Hlc};
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::collections::BTreeMap;
+
+const READ: Query = Query::owner(Mode::Read).needs(Feature::SharedTables);
+const LATEST: Query = Query::owner(Mode::Latest).needs(Feature::SharedTables);
 
 /// The first event that a row lacks.
 #[derive(Clone)]
@@ -51,7 +55,7 @@ pub fn insert_late_rows(table: Oid, rows: &[(String, Lateness, AttemptError)]) -
          SELECT $1, l.key, l.hlc, l.dot, coalesce(l.since, now()), l.tries, l.reason, l.sqlstate{value}
            FROM unnest($2, $3, $4, $5, $6, $7, $8, $9) AS l (key, hlc, dot, since, tries, reason, sqlstate, lacks)"
     );
-    run(&statement, &args, |_| Some(())).map(drop)
+    LATEST.run(&statement, &args)
 }
 
 /// Removes the entries of these keys, and returns the earliest of each. A row with several may lack any event.
@@ -71,14 +75,14 @@ pub fn take_late_rows<'a>(part: PartId, keys: impl Iterator<Item = &'a str>) -> 
             Lateness { hlc: row.hlc(2)?, dot: row.dot(3)?, since: row.int8(4), tries: row.int4(5)? as u64, lacks };
         Some((row.text(1)?, late))
     };
-    Ok(run(statement, &[arg::oid(part.table), texts(keys.map(Some)), part.scope_arg()], entry)?.into_iter().collect())
+    LATEST.collect(statement, &[arg::oid(part.table), texts(keys.map(Some)), part.scope_arg()], entry)
 }
 
 /// Returns those of these keys that are late, each with the stamp of the first event that its row lacks.
 pub fn late_stamps<'a>(part: PartId, keys: impl Iterator<Item = &'a str>) -> Result<BTreeMap<String, Hlc>> {
     let statement = "SELECT DISTINCT ON (key) key, hlc FROM gundb.table_late
                       WHERE relation = $1 AND key = ANY ($2) AND coalesce(gundb.stream_of(dot) = $3, true) ORDER BY key, hlc";
-    let stamps = run(statement, &[arg::oid(part.table), texts(keys.map(Some)), part.scope_arg()], |row| {
+    let stamps = LATEST.rows(statement, &[arg::oid(part.table), texts(keys.map(Some)), part.scope_arg()], |row| {
         row.text(1).zip(row.hlc(2))
     })?;
     Ok(stamps.into_iter().collect())
@@ -88,25 +92,25 @@ pub fn late_stamps<'a>(part: PartId, keys: impl Iterator<Item = &'a str>) -> Res
 pub fn late_row_keys(part: PartId) -> Result<Vec<String>> {
     let statement =
         "SELECT DISTINCT key FROM gundb.table_late WHERE relation = $1 AND coalesce(gundb.stream_of(dot) = $2, true)";
-    run_in(Mode::Read, statement, &[arg::oid(part.table), part.scope_arg()], |row| row.text(1))
+    READ.rows(statement, &[arg::oid(part.table), part.scope_arg()], |row| row.text(1))
 }
 
 /// Returns true if, by the active snapshot, a table has a row that is late for another reason than a lock.
 pub fn has_failed_rows(table: Oid) -> Result<bool> {
     let statement = "SELECT FROM gundb.table_late WHERE relation = $1 AND sqlstate <> '55P03' LIMIT 1";
-    Ok(!run_in(Mode::Read, statement, &[arg::oid(table)], |_| Some(()))?.is_empty())
+    Ok(READ.count(statement, &[arg::oid(table)])? > 0)
 }
 
 /// Returns the streams in which a table has late rows.
 pub fn late_streams(table: Oid) -> Result<Vec<StreamId>> {
     let statement = "SELECT DISTINCT gundb.stream_of(dot) FROM gundb.table_late WHERE relation = $1";
-    run(statement, &[arg::oid(table)], |row| Some(StreamId(uuid::Uuid::from_bytes(row.uuid(1)?))))
+    LATEST.rows(statement, &[arg::oid(table)], |row| row.stream(1))
 }
 
 /// Removes the entries of a stream that is dropped.
 pub fn delete_late_rows_in(stream: StreamId) -> Result<()> {
     let statement = "DELETE FROM gundb.table_late WHERE gundb.stream_of(dot) = $1";
-    run(statement, &[arg::uuid(stream.0.as_bytes())], |_| Some(())).map(drop)
+    LATEST.run(statement, &[arg::stream(stream)])
 }
 
 /// Returns some keys whose next attempt is due. Rows that wait for unique values come along, since they may wait for
@@ -126,39 +130,30 @@ pub fn due_row_keys(part: PartId, is_apart: bool) -> Result<Vec<String>> {
          WHERE relation = $1 AND coalesce(gundb.stream_of(dot) = $4, true) AND sqlstate = '23505' AND EXISTS (SELECT FROM due)";
     let args =
         [arg::oid(part.table), arg::bool(is_apart), arg::int8(RETRY_PAUSE_MAX.as_secs() as i64), part.scope_arg()];
-    run(statement, &args, |row| row.text(1))
+    LATEST.rows(statement, &args, |row| row.text(1))
 }
 
 /// Makes all late rows of a table due. The caller holds the lock for writing them.
 pub fn hasten_late_rows(table: Oid) -> Result<()> {
     let statement = "UPDATE gundb.table_late SET tries = 0 WHERE relation = $1 AND tries > 0";
-    run(statement, &[arg::oid(table)], |_| Some(())).map(drop)
+    LATEST.run(statement, &[arg::oid(table)])
 }
 
 /// Removes the entries of one table, or of all.
 pub fn delete_late_rows(table: Option<Oid>) -> Result<()> {
     let statement = "DELETE FROM gundb.table_late WHERE relation = coalesce($1, relation::oid)";
-    run(statement, &[arg::oid_or_null(table)], |_| Some(())).map(drop)
+    LATEST.run(statement, &[arg::oid_or_null(table)])
 }
 
 /// Returns the tables with late rows.
 pub fn late_tables() -> Result<Vec<Oid>> {
-    run("SELECT DISTINCT relation::oid FROM gundb.table_late", &[], |row| row.oid(1))
+    LATEST.rows("SELECT DISTINCT relation::oid FROM gundb.table_late", &[], |row| row.oid(1))
 }
 
 /// Returns whether a row lacks an event that the clock covers.
 pub fn rows_lack_any_of(clock: &Clock) -> Result<bool> {
-    let covered = run("SELECT dot FROM gundb.table_late", &[], |row| clock.covers(&row.dot(1)?).then_some(()))?;
+    let covered = LATEST.filter_map("SELECT dot FROM gundb.table_late", &[], |row| clock.covers(&row.dot(1)?).then_some(()))?;
     Ok(!covered.is_empty())
 }
 
-fn run<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
-    run_in(Mode::Latest, statement, args, of_row)
-}
 
-fn run_in<T>(mode: Mode, statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
-    if !Feature::SharedTables.is_installed() {
-        return Ok(Vec::new());
-    }
-    as_owner(|| spi::connect(|spi| Ok(spi.run(statement, args, mode, 0)?.iter().filter_map(of_row).collect())))
-}

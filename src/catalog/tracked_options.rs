@@ -1,45 +1,40 @@
 //! The parts of PostgreSQL's catalog that the options of tracked tables read and change.
 
-use crate::catalog::tracked_schemas::select;
+use crate::catalog::query::{Query};
 use crate::catalog::{quote_identifier, table_label};
 use crate::error::Result;
-use crate::pg::spi::{self, Mode, arg};
+use crate::pg::spi::{Mode, arg};
 use pgrx::pg_sys::Oid;
 
 pub fn has_series_trigger(table: Oid) -> Result<bool> {
     let statement = "SELECT FROM pg_trigger t WHERE t.tgrelid = $1 AND t.tgname = 'gundb_series'";
-    Ok(!select(statement, &[arg::oid(table)], |_| Some(()))?.is_empty())
+    Ok(Query::caller(Mode::Latest).count(statement, &[arg::oid(table)])? > 0)
 }
 
 /// Creates the trigger that keeps a table's counters in this site's range.
 pub fn create_series_trigger(table: Oid) -> Result<()> {
     let label = table_label(table)?;
-    alter(
-        table,
-        &format!(
+    Query::table_owner(table, Mode::Write).run_all_once([
+        format!(
             "CREATE OR REPLACE TRIGGER gundb_series BEFORE INSERT OR UPDATE ON {label}
                                FOR EACH ROW EXECUTE FUNCTION gundb.track()"
         ),
-    )?;
-    alter(table, &format!("ALTER TABLE {label} ENABLE ALWAYS TRIGGER gundb_series"))
+ format!("ALTER TABLE {label} ENABLE ALWAYS TRIGGER gundb_series"), ])
 }
 
 pub fn drop_series_trigger(table: Oid) -> Result<()> {
     if !has_series_trigger(table)? {
         return Ok(());
     }
-    alter(table, &format!("DROP TRIGGER gundb_series ON {}", table_label(table)?))
+    Query::table_owner(table, Mode::Write).run_once( &format!("DROP TRIGGER gundb_series ON {}", table_label(table)?))
 }
 
 pub fn rename_history(history: Oid, name: &str) -> Result<()> {
     let statement = format!("ALTER TABLE {} RENAME TO {}", table_label(history)?, quote_identifier(name));
     // The table's owner may create nothing in the schema of histories.
-    spi::as_owner(|| spi::connect(|spi| spi.run_once(&statement, Mode::Write).map(drop)))
+    Query::owner(Mode::Write).run_once(&statement)
 }
 
-fn alter(table: Oid, statement: &str) -> Result<()> {
-    spi::as_table_owner(table, || spi::connect(|spi| spi.run_once(statement, Mode::Write).map(drop)))
-}
 
 /// Returns the table and the column to which a foreign key leads from a column.
 pub fn referred_column(table: Oid, column: &str) -> Result<Option<(Oid, String)>> {
@@ -48,7 +43,7 @@ pub fn referred_column(table: Oid, column: &str) -> Result<Option<(Oid, String)>
          WHERE k.conrelid = $1 AND k.contype = 'f' AND k.conparentid = 0
            AND (c.attrelid, c.attnum, c.attname) = ($1, u.own, $2::name)
            AND (p.attrelid, p.attnum) = (k.confrelid, u.other) ORDER BY k.conname LIMIT 1";
-    Ok(select(statement, &[arg::oid(table), arg::text(column)], |row| row.oid(1).zip(row.text(2)))?.pop())
+    Ok(Query::caller(Mode::Latest).rows(statement, &[arg::oid(table), arg::text(column)], |row| row.oid(1).zip(row.text(2)))?.pop())
 }
 
 /// Returns the table of this name in another's schema, with the only column of its key.
@@ -58,7 +53,7 @@ pub fn keyed_neighbour(table: Oid, name: &str) -> Result<Option<(Oid, String)>> 
           JOIN pg_index i ON i.indrelid = p.oid AND (i.indisprimary OR i.indisreplident) AND i.indnkeyatts = 1
           JOIN pg_attribute a ON a.attrelid = p.oid AND a.attnum = i.indkey[0]
          WHERE c.oid = $1 ORDER BY i.indisprimary DESC LIMIT 1";
-    Ok(select(statement, &[arg::oid(table), arg::text(name)], |row| row.oid(1).zip(row.text(2)))?.pop())
+    Ok(Query::caller(Mode::Latest).rows(statement, &[arg::oid(table), arg::text(name)], |row| row.oid(1).zip(row.text(2)))?.pop())
 }
 
 /// Returns the first tracked table of a schema.
@@ -66,11 +61,11 @@ pub fn first_tracked_in(schema: &str) -> Result<Option<Oid>> {
     let statement = "
         SELECT min(c.oid) FROM pg_trigger t JOIN pg_class c ON c.oid = t.tgrelid JOIN pg_namespace n ON n.oid = c.relnamespace
          WHERE t.tgfoid = to_regproc('gundb.track') AND NOT c.relispartition AND n.nspname = $1";
-    Ok(select(statement, &[arg::text(schema)], |row| row.oid(1))?.pop())
+    Ok(Query::caller(Mode::Latest).filter_map(statement, &[arg::text(schema)], |row| row.oid(1))?.pop())
 }
 
 pub fn has_foreign_keys_in(schema: &str) -> Result<bool> {
     let statement = "SELECT FROM pg_constraint k JOIN pg_namespace n ON n.oid = k.connamespace
                       WHERE n.nspname = $1 AND k.contype = 'f' LIMIT 1";
-    Ok(!select(statement, &[arg::text(schema)], |_| Some(()))?.is_empty())
+    Ok(Query::caller(Mode::Latest).count(statement, &[arg::text(schema)])? > 0)
 }

@@ -1,13 +1,16 @@
 //! Partitions of tracked tables: their triggers, the hidden ranges (`gundb.table_hidden`), and the tables that were
 //! detached (`gundb.table_detached`).
 
+use crate::catalog::query::{Query};
 use crate::catalog::argument::{oids, text_array_arg, texts};
 use crate::catalog::{Feature, extension, quote_identifier, table_label};
 use crate::error::{Result, internal};
 use crate::pg::partition;
-use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner};
+use crate::pg::spi::{self, Mode, Row, arg};
 use pgrx::pg_sys::Oid;
 use std::collections::BTreeSet;
+
+const PARTITIONS: Query = Query::owner(Mode::Latest).needs(Feature::Partitions);
 
 /// The rows that a partition takes.
 #[derive(Clone, PartialEq, Eq)]
@@ -54,19 +57,21 @@ pub fn unfit_partition(table: Oid) -> Result<Option<(String, String)>> {
                    THEN 'has other generated columns than the whole table' END) f (why)
          WHERE c.oid = ANY ($1) AND c.relispartition AND f.why IS NOT NULL ORDER BY 1 LIMIT 1";
     let args = [oids(&partition::tree(table)?), arg::oid(partition::root(table)?)];
-    Ok(select(statement, &args, |row| row.text(1).zip(row.text(2)))?.pop())
+    Ok(Query::caller(Mode::Latest).rows(statement, &args, |row| row.text(1).zip(row.text(2)))?.pop())
 }
 
 /// Gives the partitions in a table's tree the trigger for TRUNCATE, which PostgreSQL does not copy from the root.
 pub fn create_truncate_triggers(table: Oid) -> Result<()> {
     let statement = "SELECT c.oid FROM pg_class c WHERE c.oid = ANY ($1) AND c.relispartition AND c.relkind = 'r'";
-    for leaf in select(statement, &[oids(&partition::tree(table)?)], |row| row.oid(1))? {
+    for leaf in Query::caller(Mode::Latest).rows(statement, &[oids(&partition::tree(table)?)], |row| row.oid(1))? {
         let label = table_label(leaf)?;
-        alter(&format!(
-            "CREATE OR REPLACE TRIGGER gundb_track_truncate BEFORE TRUNCATE ON {label}
+        // A partition may have another owner than its root.
+ Query::owner(Mode::Write).run_all_once([
+            format!(
+                "CREATE OR REPLACE TRIGGER gundb_track_truncate BEFORE TRUNCATE ON {label}
                  FOR EACH STATEMENT EXECUTE FUNCTION gundb.track()"
-        ))?;
-        alter(&format!("ALTER TABLE {label} ENABLE ALWAYS TRIGGER gundb_track_truncate"))?;
+            ),
+ format!("ALTER TABLE {label} ENABLE ALWAYS TRIGGER gundb_track_truncate"), ])?;
     }
     Ok(())
 }
@@ -76,25 +81,22 @@ pub fn drop_truncate_triggers(table: Oid) -> Result<()> {
     let statement = "SELECT format('DROP TRIGGER %I ON %s', min(t.tgname::text), t.tgrelid::regclass) FROM pg_trigger t
                       WHERE t.tgrelid = ANY ($1) AND t.tgfoid = $2 GROUP BY t.tgrelid HAVING max(t.tgnargs) = 0";
     let args = [oids(&partition::tree(table)?), arg::oid(extension()?.track_function)];
-    select(statement, &args, |row| row.text(1))?.iter().try_for_each(|statement| alter(statement))
+    let statements = Query::caller(Mode::Latest).rows(statement, &args, |row| row.text(1))?;
+statements.iter().try_for_each(|statement| Query::owner(Mode::Write).run_once(statement))
 }
 
-/// Runs DDL on a partition, which may have another owner than its root.
-fn alter(statement: &str) -> Result<()> {
-    as_owner(|| spi::connect(|spi| spi.run_once(statement, Mode::Write).map(drop)))
-}
 
 /// Returns whether the caller owns a table, or with `or_schema` its schema, which is enough to drop it.
 pub fn owns_table(table: Oid, or_schema: bool) -> Result<bool> {
     let statement = "SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
                       WHERE c.oid = $1 AND (pg_has_role(c.relowner, 'USAGE') OR $2 AND pg_has_role(n.nspowner, 'USAGE'))";
-    Ok(!select(statement, &[arg::oid(table), arg::bool(or_schema)], |_| Some(()))?.is_empty())
+    Ok(Query::caller(Mode::Latest).count(statement, &[arg::oid(table), arg::bool(or_schema)])? > 0)
 }
 
 /// Returns whether a partition, or one above it, is chosen by a hash.
 pub fn is_hashed(table: Oid) -> Result<bool> {
     let statement = "SELECT FROM pg_partitioned_table p WHERE p.partrelid = ANY ($1) AND p.partstrat = 'h'";
-    Ok(!select(statement, &[oids(&partition::path(table)?[1..])], |_| Some(()))?.is_empty())
+    Ok(Query::caller(Mode::Latest).count(statement, &[oids(&partition::path(table)?[1..])])? > 0)
 }
 
 /// Returns the range of a partition, printed under the present settings.
@@ -104,7 +106,7 @@ pub fn partition_range(table: Oid, key: Vec<String>) -> Result<PartitionRange> {
                string_agg(regexp_replace(pg_get_expr(c.relpartbound, c.oid), '^FOR VALUES ', ''), ', ' ORDER BY u.place DESC)
           FROM unnest($1) WITH ORDINALITY u (oid, place) JOIN pg_class c USING (oid) WHERE c.relispartition";
     let args = [oids(&partition::path(table)?), text_array_arg(Some(&key))];
-    select(statement, &args, range_of)?.pop().ok_or_else(|| internal("a partition is gone"))
+    Query::caller(Mode::Latest).filter_map(statement, &args, range_of)?.pop().ok_or_else(|| internal("a partition is gone"))
 }
 
 impl PartitionRange {
@@ -112,7 +114,7 @@ impl PartitionRange {
     pub fn query(&self, table: Oid, key: &[usize]) -> Result<String> {
         let statement = "SELECT a.attnum::integer FROM pg_attribute a
                           WHERE a.attrelid = $1 AND a.attnum > 0 AND NOT a.attisdropped ORDER BY 1";
-        let names = select(statement, &[arg::oid(table)], |row| {
+        let names = Query::caller(Mode::Latest).rows(statement, &[arg::oid(table)], |row| {
             let place = row.int4(1)? as usize - 1;
             let name = key.iter().zip(&self.key).find(|(other, _)| **other == place);
             Some(quote_identifier(name.map_or("gundb other column", |(_, name)| name)))
@@ -128,7 +130,7 @@ fn range_of(row: Row) -> Option<PartitionRange> {
 
 pub fn hidden_ranges(stream: &str) -> Result<Vec<PartitionRange>> {
     let statement = "SELECT condition, key, level, bounds FROM gundb.table_hidden WHERE stream = $1 ORDER BY bounds";
-    run(statement, &[arg::text(stream)], range_of)
+    PARTITIONS.rows(statement, &[arg::text(stream)], range_of)
 }
 
 pub fn set_hidden(stream: &str, range: &PartitionRange, is_hidden: bool) -> Result<()> {
@@ -143,21 +145,21 @@ pub fn set_hidden(stream: &str, range: &PartitionRange, is_hidden: bool) -> Resu
         arg::text(&range.bounds),
         arg::bool(is_hidden),
     ];
-    run(statement, &args, |_| Some(())).map(drop)
+    PARTITIONS.run(statement, &args)
 }
 
 /// Removes what an earlier stream of this name has left.
 pub fn clear_partitions(stream: &str) -> Result<()> {
     let statement = "WITH ranges AS (DELETE FROM gundb.table_hidden WHERE stream = $1)
                      DELETE FROM gundb.table_detached WHERE stream = $1";
-    run(statement, &[arg::text(stream)], |_| Some(())).map(drop)
+    PARTITIONS.run(statement, &[arg::text(stream)])
 }
 
 /// Returns the tables that were detached from the table of a stream, or of any.
 pub fn detached_tables(stream: Option<&str>) -> Result<Vec<Detached>> {
     let statement = "SELECT c.oid, d.key FROM gundb.table_detached d JOIN pg_class c ON c.oid = d.relation
                       WHERE d.stream = coalesce($1, d.stream)";
-    run(statement, &[arg::text_or_null(stream)], |row| Some(Detached { table: row.oid(1)?, key: row.text_array(2)? }))
+    PARTITIONS.rows(statement, &[arg::text_or_null(stream)], |row| Some(Detached { table: row.oid(1)?, key: row.text_array(2)? }))
 }
 
 /// Records that the tables of a tree leave the table of a stream.
@@ -168,13 +170,13 @@ pub fn note_detached(table: Oid, stream: &str, key: &[String]) -> Result<()> {
                FOR UPDATE SKIP LOCKED))
         INSERT INTO gundb.table_detached SELECT unnest($1), $2, $3 ON CONFLICT (relation) DO UPDATE SET stream = $2, key = $3";
     let args = [oids(&partition::tree(table)?), arg::text(stream), text_array_arg(Some(key))];
-    run(statement, &args, |_| Some(())).map(drop)
+    PARTITIONS.run(statement, &args)
 }
 
 /// Records that the tables of a tree are part of the table of a stream.
 pub fn note_attached(table: Oid, stream: &str) -> Result<()> {
     let statement = "DELETE FROM gundb.table_detached WHERE relation::oid = ANY ($1) AND stream = $2";
-    run(statement, &[oids(&partition::tree(table)?), arg::text(stream)], |_| Some(())).map(drop)
+    PARTITIONS.run(statement, &[oids(&partition::tree(table)?), arg::text(stream)])
 }
 
 impl Detached {
@@ -184,7 +186,7 @@ impl Detached {
         let mut conditions = Vec::new();
         for (at, name) in self.key.iter().enumerate() {
             // If the column is gone, the search fails at its name.
-            let kind = select(type_of, &[arg::oid(self.table), arg::text(name)], |row| row.text(1))?.pop();
+            let kind = Query::caller(Mode::Latest).rows(type_of, &[arg::oid(self.table), arg::text(name)], |row| row.text(1))?.pop();
             let text = if self.key.len() == 1 { "k.key".to_owned() } else { format!("(k.key::json->>{at})") };
             conditions.push(format!("t.{} = {text}::{}", quote_identifier(name), kind.as_deref().unwrap_or("text")));
         }
@@ -193,15 +195,9 @@ impl Detached {
             table_label(self.table)?,
             conditions.join(" AND ")
         );
-        let search = || select(&statement, &[texts(keys.iter().map(|key| Some(key.as_str())))], |row| row.text(1));
+        let search = || Query::caller(Mode::Latest).rows(&statement, &[texts(keys.iter().map(|key| Some(key.as_str())))], |row| row.text(1));
         spi::as_table_owner(self.table, || spi::without_forced_row_security(search))
     }
 }
 
-fn run<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
-    if Feature::Partitions.is_installed() { as_owner(|| select(statement, args, of_row)) } else { Ok(Vec::new()) }
-}
 
-fn select<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
-    spi::connect(|spi| Ok(spi.run(statement, args, Mode::Latest, 0)?.iter().filter_map(of_row).collect()))
-}

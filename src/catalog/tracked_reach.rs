@@ -1,7 +1,6 @@
 //! The filters of this site's links, as far as both ends have told them.
 
-use super::private::ask;
-use crate::catalog::read_unlogged;
+use crate::catalog::query::{Query};
 use crate::error::Result;
 use crate::pg::spi::{Mode, Row};
 use gundb_core::SiteId;
@@ -28,7 +27,7 @@ pub fn link_filters() -> Result<Vec<LinkFilters>> {
     let link = |row: Row| {
         let filters =
             |ends: [usize; 2]| ends.iter().filter_map(|end| Filter::parse(&row.text_array(*end)?).ok()).collect();
-        let (site, role) = (row.uuid(6).map(|site| SiteId(uuid::Uuid::from_bytes(site))), row.text(7));
+        let (site, role) = (row.site(6), row.text(7));
         Some(LinkFilters {
             peer: row.text(1)?,
             site,
@@ -41,12 +40,12 @@ pub fn link_filters() -> Result<Vec<LinkFilters>> {
             inward: filters([4, 5]),
         })
     };
-    read_unlogged(|| ask(|spi| Ok(spi.run(statement, &[], Mode::Read, 0)?.iter().filter_map(link).collect())))
+    Query::owner(Mode::Read).as_of_now().unlogged().rows(statement, &[], link)
 }
 
 /// Returns the peers whose last hellos were those of a version before 0.5.0.
 pub fn peers_without_scopes() -> Result<Vec<SiteId>> {
     let statement = "SELECT site FROM gundb.peer_state WHERE software ~ '^gundb 0[.][0-4][.]'";
-    let site = |row: Row| Some(SiteId(uuid::Uuid::from_bytes(row.uuid(1)?)));
-    read_unlogged(|| ask(|spi| Ok(spi.run(statement, &[], Mode::Read, 0)?.iter().filter_map(site).collect())))
+    let site = |row: Row| row.site(1);
+    Query::owner(Mode::Read).as_of_now().unlogged().filter_map(statement, &[], site)
 }

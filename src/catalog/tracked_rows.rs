@@ -1,11 +1,12 @@
 //! Statements that read and write single rows of a tracked table. They run as the caller.
 
+use crate::catalog::query::{Query};
 use crate::catalog::tables::quote_identifier;
 use crate::catalog::{key_index_of, rows_label, table_label};
 use crate::error::{Error, Result, internal, state};
 use crate::pg::boundary::try_pg;
 use crate::pg::call::ret;
-use crate::pg::spi::{self, Arg, Mode, Spi, arg};
+use crate::pg::spi::{Arg, Mode, Spi, arg, Row};
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::collections::BTreeMap;
 
@@ -37,22 +38,14 @@ pub struct Cell {
 /// Returns the access to a table's rows.
 pub fn row_access(table: Oid) -> Result<RowAccess> {
     let label = table_label(table)?;
-    spi::connect(|spi| {
-        let rows = spi.run(
-            "SELECT a.attnum::integer, a.attname::text, a.atttypid, a.atttypmod
-               FROM pg_catalog.pg_attribute a WHERE a.attrelid = $1 AND a.attnum > 0 AND NOT a.attisdropped",
-            &[arg::oid(table)],
-            Mode::Latest,
-            0,
-        )?;
-        let columns = rows.iter().filter_map(|row| {
-            let column = Column { name: quote_identifier(&row.text(2)?), kind: row.oid(3)?, modifier: row.int4(4)? };
-            Some((row.int4(1)? as usize - 1, column))
-        });
-        let columns = columns.collect();
-        // The operators of the caller's search path may be others.
-        let rows = spi.run(
-            &format!("SELECT p.indkey[k.i]::integer, pg_catalog.format('%I OPERATOR(%I.%s) $%s', a.attname, n.nspname, o.oprname, k.i + 1)
+    let statement = "SELECT a.attnum::integer, a.attname::text, a.atttypid, a.atttypmod
+               FROM pg_catalog.pg_attribute a WHERE a.attrelid = $1 AND a.attnum > 0 AND NOT a.attisdropped";
+ let columns = Query::caller(Mode::Latest).collect(statement, &[arg::oid(table)], |row| {
+ let column = Column { name: quote_identifier(&row.text(2)?), kind: row.oid(3)?, modifier: row.int4(4)? };
+ Some((row.int4(1)? as usize - 1, column)) })?;
+ // The operators of the caller's search path may be others.
+ let statement = format!(
+        "SELECT p.indkey[k.i]::integer, pg_catalog.format('%I OPERATOR(%I.%s) $%s', a.attname, n.nspname, o.oprname, k.i + 1)
                FROM pg_catalog.pg_index p
               CROSS JOIN LATERAL pg_catalog.generate_series(0, p.indnkeyatts - 1) AS k (i)
                JOIN pg_catalog.pg_attribute a ON a.attrelid = p.indrelid AND a.attnum = p.indkey[k.i]
@@ -61,15 +54,12 @@ pub fn row_access(table: Oid) -> Result<RowAccess> {
                                         AND m.amoprighttype = c.opcintype AND m.amopstrategy = 3
                JOIN pg_catalog.pg_operator o ON o.oid = m.amopopr
                JOIN pg_catalog.pg_namespace n ON n.oid = o.oprnamespace
-              WHERE p.indexrelid = {} ORDER BY k.i", key_index_of("$1")),
-            &[arg::oid(table)],
-            Mode::Latest,
-            0,
-        )?;
-        let parts = rows.iter().filter_map(|row| Some((row.int4(1)? as usize - 1, row.text(2)?)));
-        let (key, conditions): (Vec<_>, Vec<_>) = parts.unzip();
-        Ok(RowAccess { label, source: rows_label(table)?, columns, key, condition: conditions.join(" AND ") })
-    })
+              WHERE p.indexrelid = {} ORDER BY k.i",
+        key_index_of("$1")
+    );
+ let part = |row: Row| Some((row.int4(1)? as usize - 1, row.text(2)?));
+ let (key, conditions): (Vec<_>, Vec<_>) = Query::caller(Mode::Latest).collect(&statement, &[arg::oid(table)], part)?;
+ Ok(RowAccess { label, source: rows_label(table)?, columns, key, condition: conditions.join(" AND ") })
 }
 
 impl RowAccess {
@@ -79,7 +69,7 @@ impl RowAccess {
         let names = self.columns.values().map(|column| column.name.as_str()).collect::<Vec<_>>().join(", ");
         let statement = format!("SELECT {names} FROM {} WHERE {} FOR UPDATE", self.source, self.condition);
         let rows = spi.run(&statement, &self.key_args(key)?, Mode::Write, 1)?;
-        let columns = |row: spi::Row| self.columns.keys().enumerate().map(move |(i, place)| (*place, row.datum(i + 1)));
+        let columns = |row: Row| self.columns.keys().enumerate().map(move |(i, place)| (*place, row.datum(i + 1)));
         Ok(rows.first().map(|row| columns(row).collect()))
     }
 

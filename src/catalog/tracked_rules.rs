@@ -2,18 +2,20 @@
 //!
 //! Unsafe: the state of the transaction.
 
+use crate::catalog::query::{Query};
 use crate::catalog::argument::{clock_arg, texts};
-use crate::catalog::tracked_schemas::select;
 use crate::catalog::{Feature, key_index_of, qualified_name, quote_identifier, quote_literal};
 use crate::error::Result;
 use crate::pg::guc::GucGuard;
-use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner};
+use crate::pg::spi::{self, Arg, Mode, Row, arg};
 use crate::pg::subtransaction::Subtransaction;
 use gundb_core::Clock;
 use gundb_core::tracked::Breaches;
 use pgrx::pg_sys::{self, Oid};
 use std::collections::BTreeMap;
 use std::ffi::CString;
+
+const RULES: Query = Query::owner(Mode::Latest).needs(Feature::TableOptions);
 
 /// Maximum rows that break a rule and are told apart.
 const DIGESTS_MAX: u64 = 100_000;
@@ -41,7 +43,7 @@ pub fn table_rules() -> Result<Vec<Rule>> {
           FROM gundb.table_rule r
          WHERE EXISTS (SELECT FROM pg_trigger t WHERE t.tgrelid = r.relation AND t.tgfoid = to_regproc('gundb.track'))
          ORDER BY 1, 2";
-    run(statement, &[], |row| {
+    RULES.rows(statement, &[], |row| {
         let (counts, checked_ms) = (row.int8(4).zip(row.int8(5)), row.int8(6).map(i64::unsigned_abs));
         Some(Rule {
             table: row.oid(1)?,
@@ -58,9 +60,7 @@ pub fn table_rules() -> Result<Vec<Rule>> {
 /// Returns a table's option `check`, or else the queries that were made from its other options.
 pub fn rule_queries(table: Oid, is_check: bool) -> Result<Queries> {
     let statement = "SELECT name, query FROM gundb.table_rule WHERE relation = $1::regclass AND is_check = $2";
-    Ok(run(statement, &[arg::oid(table), arg::bool(is_check)], |row| row.text(1).zip(row.text(2)))?
-        .into_iter()
-        .collect())
+    RULES.collect(statement, &[arg::oid(table), arg::bool(is_check)], |row| row.text(1).zip(row.text(2)))
 }
 
 /// Replaces those queries. A check keeps its results while its query stays, any other rule while its name does.
@@ -77,8 +77,8 @@ pub fn set_rule_queries(table: Oid, is_check: bool, queries: &Queries) -> Result
                       OR NOT EXISTS (SELECT FROM pg_class c WHERE c.oid = r.relation)";
     let insert = "INSERT INTO gundb.table_rule SELECT $1, name, $2, query FROM unnest($3, $4) q (name, query)
                       ON CONFLICT (relation, name, is_check) DO UPDATE SET query = excluded.query";
-    run(delete, &args, |_| Some(()))?;
-    run(insert, &args, |_| Some(())).map(|_| true)
+    RULES.run(delete, &args)?;
+    RULES.run(insert, &args).map(|()| true)
 }
 
 /// Records the rows that break a rule, or the reason why they are not known.
@@ -93,7 +93,7 @@ pub fn record_rule(rule: &Rule, outcome: core::result::Result<&Breaches, &str>) 
             let statement = format!(
                 "UPDATE gundb.table_rule SET obstacle = $5 WHERE {THIS} AND query = $4 AND obstacle IS DISTINCT FROM $5"
             );
-            return run(&statement, &with(vec![arg::text(&rule.query), arg::text(why)]), |_| Some(())).map(drop);
+            return RULES.run(&statement, &with(vec![arg::text(&rule.query), arg::text(why)]));
         }
     };
     let keeps_digests = Feature::Losses.is_installed();
@@ -105,14 +105,12 @@ pub fn record_rule(rule: &Rule, outcome: core::result::Result<&Breaches, &str>) 
     let statement = format!("SELECT first_count, {digests} FROM gundb.table_rule WHERE {THIS} AND query = $4");
     let earlier = |row: Row| Some(row.int8(1).map(|count| breaches(count, row.text_array(2))));
     // The rule may have been replaced meanwhile.
-    let Some(earlier) = run(&statement, &with(vec![arg::text(&rule.query)]), earlier)?.pop() else { return Ok(()) };
+    let Some(earlier) = RULES.rows(&statement, &with(vec![arg::text(&rule.query)]), earlier)?.pop() else { return Ok(()) };
     let accepted = present.still_accepted(earlier.as_ref());
     let statement = format!(
         "UPDATE gundb.table_rule SET (first_count, last_count, obstacle, checked) = ($4, $5, NULL, now()) WHERE {THIS}"
     );
-    run(&statement, &with([accepted.count, present.count].map(|count| arg::int8(count.cast_signed())).into()), |_| {
-        Some(())
-    })?;
+    RULES.run(&statement, &with([accepted.count, present.count].map(|count| arg::int8(count.cast_signed())).into()))?;
     if !keeps_digests || earlier.as_ref() == Some(&accepted) {
         return Ok(());
     }
@@ -120,17 +118,17 @@ pub fn record_rule(rule: &Rule, outcome: core::result::Result<&Breaches, &str>) 
         "DELETE FROM gundb.accepted_breach WHERE {THIS}
              OR (relation, name, is_check) NOT IN (SELECT relation, name, is_check FROM gundb.table_rule)"
     );
-    run(&outdated, &with(Vec::new()), |_| Some(()))?;
+    RULES.run(&outdated, &with(Vec::new()))?;
     let Some(digests) = accepted.digests else { return Ok(()) };
     let digests = arg::array(pg_sys::INT8OID, digests.into_iter().map(|digest| Some(digest.into())));
-    run("INSERT INTO gundb.accepted_breach VALUES ($1, $2, $3, $4)", &with(vec![digests]), |_| Some(())).map(drop)
+    RULES.run("INSERT INTO gundb.accepted_breach VALUES ($1, $2, $3, $4)", &with(vec![digests]))
 }
 
 /// Returns the events that the checks of a large table's rule have covered.
 pub fn rule_position(rule: &Rule) -> Result<Option<Clock>> {
     let statement = "SELECT checked FROM gundb.rule_position WHERE relation = $1 AND name = $2";
     let args = [arg::oid(rule.table), arg::text(&rule.name)];
-    if Feature::Losses.is_installed() { Ok(run(statement, &args, |row| row.clock(1).ok()?)?.pop()) } else { Ok(None) }
+    if Feature::Losses.is_installed() { Ok(RULES.rows(statement, &args, |row| row.clock(1).ok()?)?.pop()) } else { Ok(None) }
 }
 
 /// Records that, and deletes the positions of rules that are gone.
@@ -140,7 +138,7 @@ pub fn set_rule_position(rule: &Rule, checked: &Clock) -> Result<()> {
                        WHERE (relation, name) NOT IN (SELECT relation::oid, name FROM gundb.table_rule UNION SELECT $1, $2))
         INSERT INTO gundb.rule_position AS p VALUES ($1, $2, $3)
             ON CONFLICT (relation, name) DO UPDATE SET checked = $3 WHERE p.checked <> $3";
-    run(statement, &[arg::oid(rule.table), arg::text(&rule.name), clock_arg(checked)?], |_| Some(())).map(drop)
+    RULES.run(statement, &[arg::oid(rule.table), arg::text(&rule.name), clock_arg(checked)?])
 }
 
 fn breaches(count: i64, digests: Option<Vec<String>>) -> Breaches {
@@ -154,7 +152,7 @@ fn breaches(count: i64, digests: Option<Vec<String>>) -> Breaches {
 /// Returns true if the active snapshot shows rows that lack some of their events.
 pub fn has_late_rows() -> Result<bool> {
     let statement = "SELECT FROM gundb.table_late LIMIT 1";
-    as_owner(|| spi::connect(|spi| Ok(!spi.run(statement, &[], Mode::Read, 1)?.is_empty())))
+    Query::owner(Mode::Read).exists(statement, &[])
 }
 
 /// Finds the rows of a query: read-only, as the owner of a table, with its schema as the search path. Unless it
@@ -168,7 +166,7 @@ pub fn find_breaches(table: Oid, query: &str, runs: bool) -> Result<Breaches> {
           WHERE i.indexrelid = {}",
         key_index_of("$1")
     );
-    let key = select(&key, &[arg::oid(table)], |row| Some(quote_literal(&row.text(1)?)))?;
+    let key = Query::caller(Mode::Latest).rows(&key, &[arg::oid(table)], |row| Some(quote_literal(&row.text(1)?)))?;
     let statement = format!(
         "SELECT pg_catalog.count(*), pg_catalog.array_agg(pg_catalog.hashtextextended(coalesce(
                     (SELECT pg_catalog.string_agg(value::text, ',' ORDER BY key) FROM pg_catalog.json_each(b.row)
@@ -179,21 +177,15 @@ pub fn find_breaches(table: Oid, query: &str, runs: bool) -> Result<Breaches> {
         key.len(),
         u8::from(runs)
     );
-    let (trial, mut found) = (Subtransaction::begin()?, Breaches::default());
+    let trial = Subtransaction::begin()?;
     // SAFETY: a flag of this process, which the end of the subtransaction restores.
     unsafe { pg_sys::XactReadOnly = true };
     let outcome = spi::as_table_owner(table, || {
         let _path = GucGuard::new(c"search_path", &path);
-        spi::connect_as_caller(|spi| {
-            let rows = spi.run_once(&statement, Mode::Read)?;
-            found = rows.first().and_then(|row| Some(breaches(row.int8(1)?, row.text_array(2)))).unwrap_or_default();
-            Ok(())
-        })
+        let of_row = |row: Row| Some(breaches(row.int8(1)?, row.text_array(2)));
+ Query::caller_with_own_path(Mode::Read).rows_once(&statement, of_row)
     });
     // That also takes back whatever settings the query has changed.
-    trial.undo().and(outcome).map(|()| found)
+    trial.undo().and(outcome).map(|mut found| found.pop().unwrap_or_default())
 }
 
-fn run<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
-    if Feature::TableOptions.is_installed() { as_owner(|| select(statement, args, of_row)) } else { Ok(Vec::new()) }
-}

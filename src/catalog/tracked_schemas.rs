@@ -1,9 +1,10 @@
 //! The tables of a schema as `track_schema` sees them, and those that wait to be tracked.
 
+use crate::catalog::query::{Query};
 use crate::catalog::argument::texts;
 use crate::catalog::{Feature, extension, quote_identifier, table_label};
 use crate::error::Result;
-use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner};
+use crate::pg::spi::{Arg, Mode, Row, arg};
 use pgrx::pg_sys::{self, Oid};
 
 /// A table of an application.
@@ -34,7 +35,7 @@ pub fn references_in_schema(schema: &str) -> Result<Vec<(Oid, Oid, String)>> {
           FROM pg_constraint k JOIN pg_namespace n ON n.oid = k.connamespace
          WHERE k.contype = 'f' AND k.conparentid = 0
            AND coalesce(pg_partition_root(k.conrelid), k.conrelid) <> k.confrelid AND n.nspname = $1 ORDER BY k.conname";
-    select(statement, &[arg::text(schema)], |row| Some((row.oid(1)?, row.oid(2)?, row.text(3)?)))
+    Query::caller(Mode::Latest).rows(statement, &[arg::text(schema)], |row| Some((row.oid(1)?, row.oid(2)?, row.text(3)?)))
 }
 
 /// Returns a table, unless it was dropped.
@@ -54,7 +55,7 @@ fn tables_where(condition: &str, argument: Arg) -> Result<Vec<SchemaTable>> {
           WHERE {condition} AND {IS_PLAIN_TABLE} ORDER BY c.relname"
     );
     let detached = super::detached_tables(None)?;
-    select(&statement, &[argument], |row| {
+    Query::caller(Mode::Latest).rows(&statement, &[argument], |row| {
         let oid = row.oid(1)?;
         let was_partition =
             detached.iter().any(|one| one.table == oid).then(|| "it was a partition of a tracked table".to_owned());
@@ -67,14 +68,14 @@ pub fn may_manage_schema(schema: &str) -> Result<Option<bool>> {
     let statement = "SELECT has_schema_privilege(n.oid, 'CREATE') OR EXISTS (
                                 SELECT FROM pg_class c WHERE c.relnamespace = n.oid AND pg_has_role(c.relowner, 'USAGE'))
                        FROM pg_namespace n WHERE n.nspname = $1";
-    Ok(select(statement, &[arg::text(schema)], |row| row.bool(1))?.pop())
+    Ok(Query::caller(Mode::Latest).filter_map(statement, &[arg::text(schema)], |row| row.bool(1))?.pop())
 }
 
 /// Returns a peer that this site dials, if it has not finished an exchange with any site.
 pub fn unheard_peer() -> Result<Option<String>> {
     let statement = "SELECT p.name FROM gundb.peer p
                       WHERE NOT EXISTS (SELECT FROM gundb.peer_state s WHERE s.synced IS NOT NULL) ORDER BY 1 LIMIT 1";
-    Ok(super::read_unlogged(|| select(statement, &[], |row| row.text(1)))?.pop())
+    Ok(Query::owner(Mode::Latest).unlogged().rows(statement, &[], |row| row.text(1))?.pop())
 }
 
 /// Returns the locks in use, and the two factors of the server's allowance: locks for each session, and sessions.
@@ -82,7 +83,7 @@ pub fn lock_table_usage() -> Result<(i64, i64, i64)> {
     let statement = "SELECT (SELECT count(*) FROM pg_lock_status()),
                             current_setting('max_locks_per_transaction')::bigint,
                             current_setting('max_connections')::bigint + current_setting('max_prepared_transactions')::bigint";
-    Ok(select(statement, &[], |row| Some((row.int8(1)?, row.int8(2)?, row.int8(3)?)))?.pop().unwrap_or_default())
+    Ok(Query::caller(Mode::Latest).rows(statement, &[], |row| Some((row.int8(1)?, row.int8(2)?, row.int8(3)?)))?.pop().unwrap_or_default())
 }
 
 /// A column, with the facts that say whether it may surprise at several sites.
@@ -112,7 +113,7 @@ pub fn column_facts(table: Oid) -> Result<Vec<ColumnFacts>> {
           FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid,
                LATERAL (SELECT coalesce(nullif(t.typbasetype, 0), t.oid) AS type) b
          WHERE a.attrelid = $1 AND a.attnum > 0 AND NOT a.attisdropped AND a.attgenerated = '' ORDER BY a.attnum";
-    select(statement, &[arg::oid(table)], |row| {
+    Query::caller(Mode::Latest).rows(statement, &[arg::oid(table)], |row| {
         Some(ColumnFacts {
             name: row.text(1)?,
             is_number: row.bool(2)?,
@@ -132,15 +133,12 @@ pub fn likely_sequence(table: Oid, column: &str) -> Result<Option<String>> {
                             'hibernate_sequence']) WITH ORDINALITY AS guess (name, rank), pg_class s
          WHERE c.oid = $1 AND s.relname = guess.name::name AND s.relnamespace = c.relnamespace AND s.relkind = 'S'
          ORDER BY guess.rank LIMIT 1";
-    Ok(select(statement, &[arg::oid(table), arg::text(column)], |row| row.text(1))?.pop())
+    Ok(Query::caller(Mode::Latest).rows(statement, &[arg::oid(table), arg::text(column)], |row| row.text(1))?.pop())
 }
 
 /// Returns the qualified name of a relation that the caller's search path finds.
 pub fn resolve_relation(name: &str) -> Result<String> {
-    let relation = spi::connect_as_caller(|spi| {
-        let rows = spi.run("SELECT $1::pg_catalog.regclass::pg_catalog.oid", &[arg::text(name)], Mode::Read, 1)?;
-        Ok(rows.first().and_then(|row| row.oid(1)))
-    })?;
+    let relation = Query::caller_with_own_path(Mode::Read).value("SELECT $1::pg_catalog.regclass::pg_catalog.oid", &[arg::text(name)], Row::oid)?;
     table_label(relation.unwrap_or(Oid::INVALID))
 }
 
@@ -155,13 +153,13 @@ pub fn sequence_default_statement(table: Oid, column: &str, sequence: &str) -> R
 
 pub fn set_sequence_default(table: Oid, column: &str, sequence: &str) -> Result<()> {
     let statement = sequence_default_statement(table, column, sequence)?;
-    spi::connect(|spi| spi.run_once(&statement, Mode::Write).map(drop))
+    Query::caller(Mode::Write).run_once(&statement)
 }
 
 /// Returns the text of a jsonb value.
 pub fn jsonb_text(value: pg_sys::Datum) -> Result<String> {
     let args = [arg::of(pg_sys::JSONBOID, Some(value))];
-    Ok(select("SELECT $1::text", &args, |row| row.text(1))?.pop().unwrap_or_default())
+    Ok(Query::caller(Mode::Latest).rows("SELECT $1::text", &args, |row| row.text(1))?.pop().unwrap_or_default())
 }
 
 /// A row of `gundb.table_waiting`.
@@ -179,7 +177,7 @@ pub fn waiting_tables() -> Result<Vec<WaitingTable>> {
     }
     let statement = "SELECT relation::oid, request::text, is_refused FROM gundb.table_waiting ORDER BY 1";
     let waiting = |row: Row| Some(WaitingTable { table: row.oid(1)?, request: row.text(2)?, is_refused: row.bool(3)? });
-    as_owner(|| select(statement, &[], waiting))
+    Query::owner(Mode::Latest).rows(statement, &[], waiting)
 }
 
 /// Removes tables from `gundb.table_waiting`, and adds those that are `waiting`.
@@ -190,17 +188,10 @@ pub fn replace_waiting_tables(tables: &[Oid], waiting: &[WaitingTable]) -> Resul
         texts(waiting.iter().map(|one| Some(one.request.as_str()))),
         arg::array(pg_sys::BOOLOID, waiting.iter().map(|one| Some(one.is_refused.into()))),
     ];
-    as_owner(|| {
-        spi::connect(|spi| {
-            spi.run("DELETE FROM gundb.table_waiting WHERE relation::oid = ANY ($1)", &removed, Mode::Latest, 0)?;
+    let statement = "DELETE FROM gundb.table_waiting WHERE relation::oid = ANY ($1)";
+Query::owner(Mode::Latest).run(statement, &removed)?;
             let insert = "INSERT INTO gundb.table_waiting
                           SELECT w.relation, w.request::jsonb, w.is_refused FROM unnest($1, $2, $3) w (relation, request, is_refused)";
-            spi.run(insert, &added, Mode::Latest, 0).map(drop)
-        })
-    })
+            Query::owner(Mode::Latest).run(insert, &added)
 }
 
-/// Runs a query that sees everything committed by now.
-pub(super) fn select<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
-    spi::connect(|spi| Ok(spi.run(statement, args, Mode::Latest, 0)?.iter().filter_map(of_row).collect()))
-}

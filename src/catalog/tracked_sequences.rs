@@ -1,7 +1,7 @@
 //! The sequences from which a tracked table takes integers. The statements run as the table's owner.
 
+use crate::catalog::query::{Query};
 use crate::catalog::tables::quote_identifier;
-use crate::catalog::tracked_schemas::select;
 use crate::catalog::{extension, table_label};
 use crate::error::Result;
 use crate::pg::sequence;
@@ -42,7 +42,7 @@ pub fn tables_of_sequence(sequence: Oid) -> Result<Vec<Oid>> {
     let statement = "SELECT DISTINCT t.tgrelid FROM pg_trigger t, LATERAL gundb.table_sequences(t.tgrelid) s
                       WHERE t.tgfoid = $2 AND t.tgnargs > 0 AND t.tgparentid = 0 AND s.sequence = $1";
     let args = [arg::oid(sequence), arg::oid(extension()?.track_function)];
-    spi::connect(|spi| Ok(spi.run(statement, &args, Mode::Latest, 0)?.iter().filter_map(|row| row.oid(1)).collect()))
+    Query::caller(Mode::Latest).rows(statement, &args, |row| row.oid(1))
 }
 
 /// Returns the sequences of a table.
@@ -62,7 +62,7 @@ pub fn sequences_of(table: Oid) -> Result<Vec<Sequence>> {
           JOIN pg_sequence s ON s.seqrelid = t.sequence JOIN pg_type y ON y.oid = s.seqtypid
           JOIN pg_attribute a ON a.attrelid = $1 AND a.attname = t.\"column\"
           LEFT JOIN pg_depend o ON o.classid = 'pg_class'::regclass AND o.objid = s.seqrelid AND o.refobjsubid > 0";
-    select(statement, &[arg::oid(table)], sequence_of)
+    Query::caller(Mode::Latest).rows(statement, &[arg::oid(table)], sequence_of)
 }
 
 fn sequence_of(row: Row) -> Option<Sequence> {
@@ -117,7 +117,7 @@ pub fn sequences_of_schema(schema: &str) -> Result<Vec<SchemaSequence>> {
          WHERE n.nspname = $1
            AND NOT EXISTS (SELECT FROM pg_depend d WHERE d.classid = c.tableoid AND d.objid = c.oid AND d.deptype = 'e')
          ORDER BY c.relname";
-    select(statement, &[arg::text(schema)], |row| {
+    Query::caller(Mode::Latest).rows(statement, &[arg::text(schema)], |row| {
         let users = row.text_array(16).unwrap_or_default().into_iter().filter_map(|oid| oid.parse::<u32>().ok());
         let (users, can_be_divided) = (users.map(Oid::from).collect(), row.bool(17)?);
         Some(SchemaSequence { sequence: sequence_of(row)?, users, can_be_divided })
@@ -129,14 +129,14 @@ pub fn create_sequence(schema: &str, name: &str, type_max: i64, increment: i64) 
     let kind = [(i16::MAX.into(), "smallint"), (i32::MAX.into(), "integer")].into_iter().find(|it| type_max <= it.0);
     let (label, kind) = (super::quote_table(schema, name)?, kind.map_or("bigint", |(_, kind)| kind));
     let statement = format!("CREATE SEQUENCE IF NOT EXISTS {label} AS {kind} INCREMENT {}", increment.max(1));
-    spi::connect(|spi| spi.run_once(&statement, Mode::Write).map(drop))
+    Query::caller(Mode::Write).run_once(&statement)
 }
 
 /// Returns the greatest value that rows have in a column, within a block.
 pub fn greatest_in(table: Oid, column: &str, Block { first, last }: Block) -> Result<Option<i64>> {
     let (column, table) = (quote_identifier(column), table_label(table)?);
     let statement = format!("SELECT max({column})::bigint FROM {table} WHERE {column} BETWEEN $1 AND $2");
-    Ok(select(&statement, &[arg::int8(first), arg::int8(last)], |row| row.int8(1))?.pop())
+    Ok(Query::caller(Mode::Latest).filter_map(&statement, &[arg::int8(first), arg::int8(last)], |row| row.int8(1))?.pop())
 }
 
 /// Returns true if the integers at a position of a unique index count up without gaps, among all rows that agree in its
@@ -150,21 +150,17 @@ pub fn runs_without_gaps(table: Oid, index: Oid, at: usize) -> Result<bool> {
                       coalesce(pg_get_expr(i.indpred, i.indrelid), 'true'),
                       (SELECT string_agg(pg_get_indexdef($1, k, false), ', ') FROM generate_series(1, i.indnkeyatts) k WHERE k <> $2))
           FROM pg_index i WHERE i.indexrelid = $1";
-    let count = |spi: &spi::Spi| {
-        let rows = spi.run(query, &[arg::oid(index), arg::int8(at as i64 + 1)], Mode::Latest, 1)?;
-        let Some(statement) = rows.first().and_then(|row| row.text(1)) else { return Ok(false) };
-        Ok(spi.run(&statement, &[], Mode::Latest, 1)?.first().and_then(|row| row.bool(1)) == Some(true))
-    };
-    spi::as_table_owner(table, || spi::without_forced_row_security(|| spi::connect(count)))
+    let count = || {
+ let statement = Query::caller(Mode::Latest).value(query, &[arg::oid(index), arg::int8(at as i64 + 1)], Row::text)?;
+ statement.map_or(Ok(false), |statement| Query::caller(Mode::Latest).is_true(&statement, &[])) };
+ spi::as_table_owner(table, || spi::without_forced_row_security(count))
 }
 
 impl Sequence {
     /// Returns the last value, or the first if none was taken.
     pub fn position(&self) -> Result<i64> {
         let statement = format!("SELECT last_value FROM {}", self.label);
-        spi::connect(|spi| {
-            Ok(spi.run(&statement, &[], Mode::Latest, 1)?.first().and_then(|row| row.int8(1)).unwrap_or(0))
-        })
+        Ok(Query::caller(Mode::Latest).value(&statement, &[], Row::int8)?.unwrap_or(0))
     }
 
     /// Returns true if the next value is 1, and no row has a key that the sequence could give.
@@ -192,7 +188,7 @@ impl Sequence {
     fn is_behind(&self, key: i64, is_called: bool) -> Result<bool> {
         let statement = format!("SELECT FROM {} WHERE (last_value, is_called) < ($1, $2)", self.label);
         let args = [arg::int8(key), arg::bool(is_called)];
-        spi::connect(|spi| Ok(!spi.run(&statement, &args, Mode::Latest, 1)?.is_empty()))
+        Query::caller(Mode::Latest).exists(&statement, &args)
     }
 
     /// Makes the sequence count in a block, after the keys that rows have there. Without a block, `nextval` fails.
@@ -314,6 +310,6 @@ impl Sequence {
     }
 
     fn alter(&self, options: &str) -> Result<()> {
-        spi::connect(|spi| spi.run_once(&format!("ALTER SEQUENCE {} {options}", self.label), Mode::Write).map(drop))
+        Query::caller(Mode::Write).run_once(&format!("ALTER SEQUENCE {} {options}", self.label))
     }
 }

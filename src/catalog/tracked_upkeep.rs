@@ -1,11 +1,14 @@
 //! This site's own notes on tracked tables: the definitions that their columns follow (`gundb.table_column`), and
 //! errors of the worker (`gundb.table_failure`).
 
+use crate::catalog::query::{Query};
 use crate::catalog::Feature;
 use crate::catalog::argument::{int8s, texts};
 use crate::error::Result;
-use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner};
+use crate::pg::spi::{Mode, Row, arg};
 use pgrx::pg_sys::Oid;
+
+const NOTES: Query = Query::owner(Mode::Latest).needs(Feature::ColumnNotes);
 
 /// The definitions on which the values of a column depend, beside its events.
 #[derive(Clone, Default, PartialEq, Eq)]
@@ -20,7 +23,7 @@ pub struct Basis {
 pub fn column_bases(stream: &str) -> Result<Vec<(String, Basis)>> {
     let statement = "SELECT property, first, exclusions FROM gundb.table_column WHERE stream = $1";
     let basis = |row: Row| Some((row.text(1)?, Basis { first: row.text(2), exclusions: row.int4(3)? as usize }));
-    run(statement, &[arg::text(stream)], basis)
+    NOTES.rows(statement, &[arg::text(stream)], basis)
 }
 
 /// Records the bases of some properties.
@@ -34,7 +37,7 @@ pub fn set_column_bases(stream: &str, bases: &[(&str, Basis)]) -> Result<()> {
         texts(bases.iter().map(|(_, basis)| basis.first.as_deref())),
         int8s(bases.iter().map(|(_, basis)| basis.exclusions as u64)),
     ];
-    run(statement, &args, |_| Some(())).map(drop)
+    NOTES.run(statement, &args)
 }
 
 /// Records that a stream's table is dropped, by a row without a property.
@@ -48,13 +51,13 @@ pub fn is_table_dropped(stream: &str) -> Result<bool> {
 }
 
 pub fn clear_column_bases(stream: &str) -> Result<()> {
-    run("DELETE FROM gundb.table_column WHERE stream = $1", &[arg::text(stream)], |_| Some(())).map(drop)
+    NOTES.run("DELETE FROM gundb.table_column WHERE stream = $1", &[arg::text(stream)])
 }
 
 /// Returns the error with which the worker's last attempt at a table has failed.
 pub fn table_failure(table: Oid) -> Result<Option<String>> {
     let statement = "SELECT message FROM gundb.table_failure WHERE relation = $1";
-    super::read_unlogged(|| Ok(run(statement, &[arg::oid(table)], |row| row.text(1))?.pop()))
+    Ok(NOTES.unlogged().rows(statement, &[arg::oid(table)], |row| row.text(1))?.pop())
 }
 
 /// Records the outcome of the worker's attempt at a table. Writes nothing if it is the same as before.
@@ -63,12 +66,6 @@ pub fn set_table_failure(table: Oid, message: Option<&str>) -> Result<()> {
         WITH old AS (DELETE FROM gundb.table_failure WHERE relation = $1 AND message IS DISTINCT FROM $2)
         INSERT INTO gundb.table_failure SELECT $1, $2
          WHERE $2 IS NOT NULL AND NOT EXISTS (SELECT FROM gundb.table_failure WHERE relation = $1 AND message = $2)";
-    run(statement, &[arg::oid(table), arg::text_or_null(message)], |_| Some(())).map(drop)
+    NOTES.run(statement, &[arg::oid(table), arg::text_or_null(message)])
 }
 
-fn run<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
-    if !Feature::ColumnNotes.is_installed() {
-        return Ok(Vec::new());
-    }
-    as_owner(|| spi::connect(|spi| Ok(spi.run(statement, args, Mode::Latest, 0)?.iter().filter_map(of_row).collect())))
-}

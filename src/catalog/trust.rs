@@ -2,7 +2,7 @@
 //!
 //! Unsafe: a lookup without a statement, since each delivery reads a note.
 
-use super::private::{ask, change};
+use crate::catalog::query::{Query};
 use crate::catalog::{Feature, has_peered, lookup, quote_identifier, quote_literal, site_if_any, text_array_arg};
 use crate::error::{Result, internal};
 use crate::pg::spi::{self, Mode, Row, arg};
@@ -12,11 +12,6 @@ use gundb_core::json::Printer;
 use gundb_trust::{Fingerprint, Invitation, Terms, lost};
 use pgrx::pg_sys::{self, Datum};
 
-fn texts(statement: &str, argument: &str) -> Result<Vec<String>> {
-    ask(|spi| {
-        Ok(spi.run(statement, &[arg::text(argument)], Mode::Read, 0)?.iter().filter_map(|row| row.text(1)).collect())
-    })
-}
 
 pub fn trust_note(name: &str) -> Result<Option<String>> {
     let mut printer = None;
@@ -34,7 +29,8 @@ pub fn trust_note(name: &str) -> Result<Option<String>> {
 }
 
 pub fn trust_notes(prefix: &str) -> Result<Vec<String>> {
-    texts("SELECT note::text FROM gundb.trust_note WHERE pg_catalog.starts_with(name, $1)", prefix)
+let statement = "SELECT note::text FROM gundb.trust_note WHERE pg_catalog.starts_with(name, $1)";
+Query::owner(Mode::Read).as_of_now().rows(statement, &[arg::text(prefix)], |row| row.text(1))
 }
 
 /// Stores a note, or removes it.
@@ -42,8 +38,8 @@ pub fn set_trust_note(name: &str, note: Option<&str>) -> Result<()> {
     let upsert =
         "INSERT INTO gundb.trust_note VALUES ($1, $2::jsonb) ON CONFLICT (name) DO UPDATE SET note = excluded.note";
     match note {
-        Some(note) => change(upsert, &[arg::text(name), arg::text(note)]).map(drop),
-        None => change("DELETE FROM gundb.trust_note WHERE name = $1", &[arg::text(name)]).map(drop),
+        Some(note) => Query::owner(Mode::Write).run(upsert, &[arg::text(name), arg::text(note)]),
+        None => Query::owner(Mode::Write).run("DELETE FROM gundb.trust_note WHERE name = $1", &[arg::text(name)]),
     }
 }
 
@@ -68,7 +64,7 @@ pub fn invitation_for(name: &str) -> Result<Option<Invitation>> {
 pub fn invited_by_line() -> Result<Vec<String>> {
     let statement = "SELECT name FROM gundb.invitation i WHERE expires > pg_catalog.now()
                         AND NOT EXISTS (SELECT FROM gundb.peer p WHERE p.name = i.name) ORDER BY 1";
-    ask(|spi| Ok(spi.run(statement, &[], Mode::Read, 0)?.iter().filter_map(|row| row.text(1)).collect()))
+    Query::owner(Mode::Read).as_of_now().rows(statement, &[], |row| row.text(1))
 }
 
 fn find_invitation(column: &str, value: &str) -> Result<Option<Invitation>> {
@@ -83,15 +79,12 @@ fn find_invitation(column: &str, value: &str) -> Result<Option<Invitation>> {
         let expires_ms = u64::try_from(row.int8(6)?).unwrap_or(0);
         Some(Invitation { key: row.text(1)?.parse().ok()?, terms, expires_ms, role: row.text(7) })
     };
-    ask(|spi| {
-        let rows = spi.run(statement, &[arg::text(value)], Mode::Read, 1)?;
-        rows.first().map(|row| of_row(row).ok_or_else(|| internal("gundb.invitation holds a damaged row"))).transpose()
-    })
+    Query::owner(Mode::Read).as_of_now().first(statement, &[arg::text(value)], of_row)
 }
 
 /// Stores an invitation in place of an earlier one for its name.
 pub fn put_invitation(Invitation { key, terms, expires_ms, role }: &Invitation) -> Result<()> {
-    change("DELETE FROM gundb.invitation WHERE name = $1", &[arg::text(&terms.name)])?;
+    Query::owner(Mode::Write).run("DELETE FROM gundb.invitation WHERE name = $1", &[arg::text(&terms.name)])?;
     let arguments = [
         arg::text(&terms.name),
         arg::text(&key.to_string()),
@@ -104,14 +97,14 @@ pub fn put_invitation(Invitation { key, terms, expires_ms, role }: &Invitation) 
     ];
     let statement = "INSERT INTO gundb.invitation
                      VALUES ($1, $2, $3, $4, $5, $6, pg_catalog.to_timestamp($7 / 1000.0), $8::name)";
-    change(statement, &arguments).map(drop)
+    Query::owner(Mode::Write).run(statement, &arguments)
 }
 
 /// Returns true if this site has ever invited another, so that a site without a grant may be let in by its key.
 pub fn has_invited() -> Result<bool> {
     let statement = "SELECT FROM gundb.invitation
                       UNION ALL SELECT FROM gundb.trust_note WHERE note->'terms' <> 'null' LIMIT 1";
-    Ok(Feature::Keys.is_installed() && ask(|spi| Ok(!spi.run(statement, &[], Mode::Read, 1)?.is_empty()))?)
+    Ok(Feature::Keys.is_installed() && Query::owner(Mode::Read).as_of_now().exists(statement, &[])?)
 }
 
 /// Creates the role for an invitation, as the caller, or renews the one that an earlier invitation has made. Returns
@@ -123,20 +116,17 @@ pub fn create_invited_role(role: &str, verifier: &str, device: &str) -> Result<b
                                WHERE rolname = $1),
                 (SELECT pg_catalog.to_json(expires) #>> '{{}}' FROM gundb.invitation WHERE name = $2)"
     );
-    let [purpose, present, expires] = ask(|spi| {
-        let rows = spi.run(&statement, &[arg::text(role), arg::text(device)], Mode::Read, 1)?;
-        Ok([1, 2, 3].map(|column| rows.first().and_then(|row| row.text(column))))
-    })?;
+    let texts = |row: Row| Some([1, 2, 3].map(|column| row.text(column)));
+ let found = Query::owner(Mode::Read).as_of_now().first(&statement, &[arg::text(role), arg::text(device)], texts)?;
+ let [purpose, present, expires] = found.unwrap_or_default();
     if present.is_some() && present != purpose {
         return Ok(false);
     }
     let (verb, role) = (if present.is_some() { "ALTER" } else { "CREATE" }, quote_identifier(role));
     let [verifier, purpose, expires] =
         [Some(verifier), purpose.as_deref(), expires.as_deref()].map(Option::unwrap_or_default).map(quote_literal);
-    spi::connect(|spi| {
-        spi.run_once(&format!("{verb} ROLE {role} LOGIN PASSWORD {verifier} VALID UNTIL {expires}"), Mode::Write)?;
-        spi.run_once(&format!("COMMENT ON ROLE {role} IS {purpose}"), Mode::Write).map(|_| true)
-    })
+    Query::caller(Mode::Write).run_all_once([format!("{verb} ROLE {role} LOGIN PASSWORD {verifier} VALID UNTIL {expires}"), format!("COMMENT ON ROLE {role} IS {purpose}")])?;
+Ok(true)
 }
 
 /// Gives the role of an invited device its own password, for an unlimited time.
@@ -153,7 +143,7 @@ fn alter_role(role: &str, how: &str) -> Result<()> {
         return Ok(());
     }
     let statement = format!("ALTER ROLE {} {how}", quote_identifier(role));
-    spi::as_owner(|| spi::connect(|spi| spi.run_once(&statement, Mode::Write).map(drop)))
+    Query::owner(Mode::Write).run_once(&statement)
 }
 
 /// Returns the name of this database if no line of pg_hba.conf seems to let a role in from other machines.
@@ -163,13 +153,11 @@ pub fn missing_hba_line(role: &str) -> Result<Option<String>> {
          WHERE h.type LIKE 'host%' AND h.auth_method <> 'reject' AND h.address NOT IN ('127.0.0.1', '::1', 'localhost')
            AND h.database && ARRAY['all', pg_catalog.current_database()::text]
            AND EXISTS (SELECT FROM pg_catalog.unnest(h.user_name) u WHERE u IN ('all', $1) OR u ~ '^[+/]'))";
-    Ok(texts(statement, role)?.pop())
+    Ok(Query::owner(Mode::Read).as_of_now().rows(statement, &[arg::text(role)], |row| row.text(1))?.pop())
 }
 
 /// Returns true if the caller may serve peers, as `gundb.grant_daemon` allows.
 pub fn may_serve_peers() -> Result<bool> {
-    spi::connect(|spi| {
-        let statement = "SELECT pg_catalog.has_function_privilege('gundb.session_greet(text)', 'EXECUTE')";
-        Ok(spi.run(statement, &[], Mode::Read, 1)?.first().and_then(|row| row.bool(1)) == Some(true))
-    })
+    let statement = "SELECT pg_catalog.has_function_privilege('gundb.session_greet(text)', 'EXECUTE')";
+        Query::caller(Mode::Read).is_true(statement, &[])
 }

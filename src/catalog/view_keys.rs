@@ -6,10 +6,11 @@
 //! | can be NULL | `UNIQUE NULLS NOT DISTINCT` | full |
 //! | has no columns | unique, on the constant `true` | full |
 
+use crate::catalog::query::{Query};
 use crate::catalog::table_label;
 use crate::catalog::tables::quote_identifier;
 use crate::error::Result;
-use crate::pg::spi::{self, Mode, arg};
+use crate::pg::spi::{Mode, arg, Row};
 use gundb_core::view::{Key, KeyPart};
 use gundb_core::{Datum, DatumType};
 use pgrx::pg_sys::Oid;
@@ -55,33 +56,29 @@ pub fn key_index(key: &Key, relation: Oid) -> Result<Option<Oid>> {
          ORDER BY 1";
     let names = Vec::from_iter(key.0.iter().map(|part| part.name.clone()));
     let args = [arg::oid(relation), super::text_array_arg(Some(&names)), arg::bool(is_primary(key))];
-    spi::with_latest_snapshot(|| {
-        spi::connect(|spi| Ok(spi.run(statement, &args, Mode::Read, 1)?.first().and_then(|row| row.oid(1))))
-    })
+    Query::caller(Mode::Read).as_of_now().value(statement, &args, Row::oid)
 }
 
 /// Prepares a table for a key with the same columns, of which others can be NULL. Deletes the rows that the new key
 /// cannot have, and returns the actions for `ALTER TABLE`.
 pub(super) fn change_key(old: &Key, new: &Key, relation: Oid) -> Result<Vec<String>> {
     let (label, index) = (table_label(relation)?, arg::oid_or_null(key_index(old, relation)?));
-    spi::connect(|spi| {
-        for (part, _) in old.0.iter().zip(&new.0).filter(|(old, new)| old.is_nullable && !new.is_nullable) {
-            spi.run(&format!("DELETE FROM ONLY {label} WHERE {} IS NULL", name(part)), &[], Mode::Latest, 0)?;
+    let statement = format!("DELETE FROM ONLY {label} WHERE {} IS NULL", name(part));
+for (part, _) in old.0.iter().zip(&new.0).filter(|(old, new)| old.is_nullable && !new.is_nullable) {
+            Query::caller(Mode::Latest).run(&statement, &[])?;
         }
         if old.is_nullable() == new.is_nullable() {
             return Ok(Vec::new());
         }
         let drop =
             "SELECT format('DROP CONSTRAINT %I', conname) FROM pg_constraint WHERE conindid = $1 AND contype <> 'f'";
-        let mut actions =
-            Vec::from_iter(spi.run(drop, &[index], Mode::Latest, 0)?.iter().filter_map(|row| row.text(1)));
+        let mut actions = Query::caller(Mode::Latest).rows(drop, &[index], |row| row.text(1))?;
         if new.is_nullable() {
             actions.extend(new.0.iter().map(|part| format!("ALTER {} DROP NOT NULL", name(part))));
             actions.push("REPLICA IDENTITY FULL".to_owned());
         }
         actions.extend(key_constraint(new).map(|constraint| format!("ADD {constraint}")));
         Ok(actions)
-    })
 }
 
 /// Arranges keys as statements take them: the texts of each column together.
@@ -161,5 +158,5 @@ pub fn is_published_whole(relation: Oid) -> Result<bool> {
     let statement = "SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
                        JOIN pg_publication_tables p ON (p.schemaname, p.tablename) = (n.nspname, c.relname)
                       WHERE c.oid = $1 AND c.relreplident = 'f'";
-    spi::connect(|spi| Ok(!spi.run(statement, &[arg::oid(relation)], Mode::Latest, 1)?.is_empty()))
+    Query::caller(Mode::Latest).exists(statement, &[arg::oid(relation)])
 }

@@ -1,5 +1,6 @@
 //! The tables of views: creating them, statements that read and write their rows, and checks of their structure.
 
+use crate::catalog::query::{Query};
 use crate::catalog::table_label;
 use crate::catalog::tables::{hand_over, quote_identifier, quote_literal};
 use crate::catalog::view_keys::{
@@ -8,7 +9,7 @@ use crate::catalog::view_keys::{
 use crate::error::{Result, internal};
 use crate::pg::datum;
 use crate::pg::guc::GucGuard;
-use crate::pg::spi::{self, Mode, arg, as_owner};
+use crate::pg::spi::{self, Mode, arg, Row};
 use crate::state::drop_permission;
 use gundb_core::DatumType;
 use gundb_core::view::{ColumnType, View};
@@ -38,9 +39,7 @@ pub fn create_view_table(view: &View, stream: &str, place: &super::QualifiedName
     let types = std::collections::HashMap::<_, _>::from_iter(typed_columns(view));
     let columns = view.column_names().into_iter().map(|name| format!("{} {}", quote_identifier(name), types[name]));
     let columns = Vec::from_iter(columns.chain(key_constraint(&view.key))).join(", ");
-    as_owner(|| {
-        spi::connect(|spi| {
-            let statements = [
+    let statements = [
                 format!("CREATE TABLE {table} ({columns}) WITH (fillfactor = 80)"),
                 format!(
                     "CREATE TRIGGER gundb_guard BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON {table}
@@ -49,11 +48,9 @@ pub fn create_view_table(view: &View, stream: &str, place: &super::QualifiedName
                 format!("ALTER TABLE {table} ENABLE ALWAYS TRIGGER gundb_guard"),
                 format!("COMMENT ON TABLE {table} IS {}", quote_literal(&format!("gundb view of stream \"{stream}\""))),
             ];
-            for statement in statements.into_iter().chain(key_statements(&view.key, &table)) {
-                spi.run_once(&statement, Mode::Write)?;
-            }
-            hand_over(spi, &table, caller)
-        })
+            Query::owner(Mode::Write).run_all_once(statements.into_iter().chain(key_statements(&view.key, &table)))?;
+hand_over(&table, caller)
+})
     })
 }
 
@@ -65,17 +62,15 @@ pub fn null_columns<'a>(relation: Oid, names: &[&'a str]) -> Result<Vec<&'a str>
     let label = table_label(relation)?;
     let has_value = |name: &&str| format!("EXISTS (SELECT FROM {label} WHERE {} IS NOT NULL)", quote_identifier(name));
     let statement = format!("SELECT {}", names.iter().map(has_value).collect::<Vec<_>>().join(", "));
-    spi::connect(|spi| {
-        let rows = spi.run_once(&statement, Mode::Write)?;
-        let is_null = |at: usize| rows.first().and_then(|row| row.bool(at + 1)) == Some(false);
-        Ok(names.iter().enumerate().filter(|(at, _)| is_null(*at)).map(|(_, name)| *name).collect())
-    })
+    let flags = |row: Row| (1..=names.len()).map(|column| row.bool(column)).collect::<Option<Vec<_>>>();
+ let has_values = Query::caller(Mode::Write).rows_once(&statement, flags)?.concat();
+ Ok(names.iter().zip(has_values).filter(|(_, has_value)| !has_value).map(|(name, _)| *name).collect())
 }
 
 /// Returns true if a row of a view has NULL in a column.
 pub fn has_null(relation: Oid, name: &str) -> Result<bool> {
     let statement = format!("SELECT FROM {} WHERE {} IS NULL LIMIT 1", table_label(relation)?, quote_identifier(name));
-    spi::as_table_owner(relation, || spi::connect(|spi| Ok(!spi.run_once(&statement, Mode::Read)?.is_empty())))
+    Ok(!Query::table_owner(relation, Mode::Read).rows_once(&statement, |_| Some(()))?.is_empty())
 }
 
 /// Name of the trigger that maintains a stream's views. It exists only while there are views, and is identified by its
@@ -85,36 +80,24 @@ const MAINTAIN: &str = "zz_gundb_views";
 /// Creates or drops the trigger that maintains the views of a stream's table.
 pub fn set_maintained(stream: Oid, maintained: bool) -> Result<()> {
     let label = table_label(stream)?;
-    as_owner(|| {
-        spi::connect(|spi| {
-            let rows = spi.run(
-                "SELECT pg_catalog.quote_ident(tgname) FROM pg_catalog.pg_trigger
-                  WHERE tgrelid = $1 AND tgfoid = pg_catalog.to_regproc('gundb.maintain')",
-                &[arg::oid(stream)],
-                Mode::Write,
-                1,
-            )?;
-            let found = rows.first().and_then(|row| row.text(1));
+    let statement = "SELECT pg_catalog.quote_ident(tgname) FROM pg_catalog.pg_trigger
+                  WHERE tgrelid = $1 AND tgfoid = pg_catalog.to_regproc('gundb.maintain')";
+let found = Query::owner(Mode::Write).value(statement, &[arg::oid(stream)], Row::text)?;
             if found.is_some() == maintained {
                 return Ok(());
             }
             if maintained {
-                spi.run_once(
-                    &format!(
+                Query::owner(Mode::Write).run_once(&format!(
                         "CREATE TRIGGER {MAINTAIN} AFTER INSERT ON {label}
                              FOR EACH STATEMENT EXECUTE FUNCTION gundb.maintain()"
-                    ),
-                    Mode::Write,
-                )?;
+                    ))?;
                 let always = format!("ALTER TABLE {label} ENABLE ALWAYS TRIGGER {MAINTAIN}");
-                return spi.run_once(&always, Mode::Write).map(drop);
+                return Query::owner(Mode::Write).run_once(&always);
             }
             let trigger = found.unwrap_or_default();
             drop_permission::allowed(|| {
-                spi.run_once(&format!("DROP TRIGGER {trigger} ON {label}"), Mode::Write).map(drop)
+                Query::owner(Mode::Write).run_once(&format!("DROP TRIGGER {trigger} ON {label}"))
             })
-        })
-    })
 }
 
 /// Statements that write and read a view's rows. Arguments are text arrays, one for each column.
@@ -178,18 +161,9 @@ pub fn row_statements(view: &View, relation: Oid) -> Result<RowStatements> {
 pub(super) fn has_row_triggers(relation: Oid) -> Result<bool> {
     // Flags ROW and BEFORE of `pg_trigger.tgtype`.
     const BEFORE_ROW: i32 = 1 | 2;
-    spi::with_latest_snapshot(|| {
-        spi::connect(|spi| {
-            let rows = spi.run(
-                "SELECT EXISTS (SELECT FROM pg_catalog.pg_trigger
-                                 WHERE tgrelid = $1 AND tgtype::integer & $2 = $2 AND NOT tgisinternal)",
-                &[arg::oid(relation), arg::of(pg_sys::INT4OID, Some(BEFORE_ROW.into()))],
-                Mode::Read,
-                1,
-            )?;
-            Ok(rows.first().and_then(|row| row.bool(1)) == Some(true))
-        })
-    })
+    let statement = "SELECT EXISTS (SELECT FROM pg_catalog.pg_trigger
+                                 WHERE tgrelid = $1 AND tgtype::integer & $2 = $2 AND NOT tgisinternal)";
+Query::caller(Mode::Read).as_of_now().is_true(statement, &[arg::oid(relation), arg::int4(BEFORE_ROW)])
 }
 
 /// Returns whether anything that users have added to a view's table can refuse a row: a constraint, an index, a
@@ -198,10 +172,7 @@ pub(super) fn has_row_triggers(relation: Oid) -> Result<bool> {
 pub fn can_refuse(view: &View, relation: Oid) -> Result<bool> {
     let ours = Vec::from_iter(view.column_names().into_iter().map(str::to_owned));
     let Some(index) = key_index(&view.key, relation)? else { return Ok(true) };
-    spi::with_latest_snapshot(|| {
-        spi::connect(|spi| {
-            let rows = spi.run(
-                "SELECT c.relhasrules OR c.relrowsecurity OR c.relispartition OR c.relreplident NOT IN ('d', 'f')
+    let statement = "SELECT c.relhasrules OR c.relrowsecurity OR c.relispartition OR c.relreplident NOT IN ('d', 'f')
                      OR EXISTS (SELECT FROM pg_catalog.pg_publication_rel p
                                  WHERE p.prrelid = c.oid AND (p.prqual IS NOT NULL OR p.prattrs IS NOT NULL))
                      OR EXISTS (SELECT FROM pg_catalog.pg_trigger t
@@ -217,20 +188,14 @@ pub fn can_refuse(view: &View, relation: Oid) -> Result<bool> {
                                         OR a.attnotnull AND NOT EXISTS (
                                            SELECT FROM pg_catalog.pg_index i
                                             WHERE i.indrelid = c.oid AND i.indisprimary AND a.attnum = ANY (i.indkey))))
-                   FROM pg_catalog.pg_class c WHERE c.oid = $1",
-                &[arg::oid(relation), super::text_array_arg(Some(&ours)), arg::oid(index)],
-                Mode::Read,
-                1,
-            )?;
-            Ok(rows.first().and_then(|row| row.bool(1)) == Some(true))
-        })
-    })
+                   FROM pg_catalog.pg_class c WHERE c.oid = $1";
+Query::caller(Mode::Read).as_of_now().is_true(statement, &[arg::oid(relation), super::text_array_arg(Some(&ours)), arg::oid(index)])
 }
 
 /// Runs a statement of [`RowStatements`] with values by column. Returns the number of rows.
 pub fn write_rows(statement: &str, columns: &[Vec<Option<String>>], mode: Mode) -> Result<usize> {
     let args = columns.iter().map(|column| texts_arg(column)).collect::<Vec<_>>();
-    spi::connect(|spi| Ok(spi.run(statement, &args, mode, 0)?.len()))
+    Query::caller(mode).count(statement, &args)
 }
 
 fn texts_arg(column: &[Option<String>]) -> spi::Arg {
@@ -239,16 +204,13 @@ fn texts_arg(column: &[Option<String>]) -> spi::Arg {
 
 /// Returns the number of rows of a view, through the active snapshot.
 pub fn count_rows(statement: &str) -> Result<i64> {
-    spi::connect(|spi| {
-        let rows = spi.run(statement, &[], Mode::Read, 1)?;
-        rows.first().and_then(|row| row.int8(1)).ok_or_else(|| internal("count gave nothing"))
-    })
+    Query::caller(Mode::Read).value(statement, &[], Row::int8)?.ok_or_else(|| internal("count gave nothing"))
 }
 
 /// Deletes all rows of a table.
 pub fn delete_rows(relation: Oid) -> Result<()> {
     let label = table_label(relation)?;
-    spi::connect(|spi| spi.run_once(&format!("DELETE FROM ONLY {label}"), Mode::Write).map(drop))
+    Query::caller(Mode::Write).run_once(&format!("DELETE FROM ONLY {label}"))
 }
 
 /// Makes PostgreSQL print values as gundb does, and can read them back.
@@ -262,17 +224,14 @@ fn plain_output() -> impl Sized {
 /// Returns the rows of a view through the active snapshot, each value as text. `keys` selects some of them, by column.
 pub fn read_rows(statement: &str, keys: &[Vec<Option<String>>], columns: usize) -> Result<Vec<Vec<Option<String>>>> {
     let _plain = plain_output();
-    spi::connect(|spi| {
-        let args = keys.iter().map(|key| texts_arg(key)).collect::<Vec<_>>();
-        let rows = spi.run(statement, &args, Mode::Read, 0)?;
-        Ok(rows.iter().map(|row| (1..=columns).map(|column| row.text(column)).collect()).collect())
-    })
+    let args = || keys.iter().map(|key| texts_arg(key)).collect::<Vec<_>>();
+ Query::caller(Mode::Read).rows(statement, args, |row| Some((1..=columns).map(|column| row.text(column)).collect()))
 }
 
 /// Runs the statement for one row, with its values. Returns the number of rows.
 pub fn write_row(statement: &str, values: &[Option<String>]) -> Result<usize> {
     let args = values.iter().map(|value| arg::text_or_null(value.as_deref())).collect::<Vec<_>>();
-    spi::connect(|spi| Ok(spi.run(statement, &args, Mode::Write, 0)?.len()))
+    Query::caller(Mode::Write).count(statement, &args)
 }
 
 /// Returns the values of a row after a round trip through PostgreSQL's input and output functions.
@@ -280,21 +239,15 @@ pub fn as_printed(view: &View, values: &[Option<String>]) -> Result<Vec<Option<S
     let _plain = plain_output();
     let column = |(at, column)| format!("${}::text::{}::text", at + 1, sql_type(column));
     let columns = view.columns.0.iter().enumerate().map(column).collect::<Vec<_>>().join(", ");
-    spi::connect(|spi| {
-        let args = values.iter().map(|value| arg::text_or_null(value.as_deref())).collect::<Vec<_>>();
-        let rows = spi.run(&format!("SELECT {columns}"), &args, Mode::Read, 1)?;
-        let row = rows.first().ok_or_else(|| internal("a SELECT gave no row"))?;
-        Ok((1..=values.len()).map(|column| row.text(column)).collect())
-    })
+    let args = || values.iter().map(|value| arg::text_or_null(value.as_deref())).collect::<Vec<_>>();
+ let texts = |row: Row| Some((1..=values.len()).map(|column| row.text(column)).collect());
+ Query::caller(Mode::Read).first(&format!("SELECT {columns}"), args, texts)?.ok_or_else(|| internal("a SELECT gave no row"))
 }
 
 /// Parses a text as a PostgreSQL type under the session's settings, and returns the value as JSON.
 pub fn read_as_json(type_name: &str, text: &str) -> Result<String> {
-    spi::connect(|spi| {
-        let statement = format!("SELECT pg_catalog.to_jsonb($1::text::{type_name})::text");
-        let rows = spi.run(&statement, &[arg::text(text)], Mode::Read, 1)?;
-        rows.first().and_then(|row| row.text(1)).ok_or_else(|| internal("a SELECT gave no row"))
-    })
+    let statement = format!("SELECT pg_catalog.to_jsonb($1::text::{type_name})::text");
+        Query::caller(Mode::Read).value(&statement, &[arg::text(text)], Row::text)?.ok_or_else(|| internal("a SELECT gave no row"))
 }
 
 /// Returns whether a view's table still has the columns and the key that maintenance requires.
@@ -303,22 +256,13 @@ pub fn fits_view(view: &View, relation: Oid) -> Result<bool> {
         return Ok(false);
     }
     let (names, types): (Vec<_>, Vec<_>) = typed_columns(view).map(|(name, kind)| (name.to_owned(), kind)).unzip();
-    spi::with_latest_snapshot(|| {
-        spi::connect(|spi| {
-            let args = [arg::oid(relation), super::text_array_arg(Some(&names)), super::text_array_arg(Some(&types))];
-            let rows = spi.run(
-                "SELECT NOT EXISTS (
+    let statement = "SELECT NOT EXISTS (
                             SELECT FROM unnest($2, $3) AS expected (name, type)
                               LEFT JOIN pg_catalog.pg_attribute a
                                      ON a.attrelid = $1 AND a.attname = expected.name AND NOT a.attisdropped
-                             WHERE a.attname IS NULL OR a.atttypid <> expected.type::pg_catalog.regtype OR a.atttypmod <> -1)",
-                &args,
-                Mode::Read,
-                1,
-            )?;
-            Ok(rows.first().and_then(|row| row.bool(1)) == Some(true))
-        })
-    })
+                             WHERE a.attname IS NULL OR a.atttypid <> expected.type::pg_catalog.regtype OR a.atttypmod <> -1)";
+let args = [arg::oid(relation), super::text_array_arg(Some(&names)), super::text_array_arg(Some(&types))];
+            Query::caller(Mode::Read).as_of_now().is_true(statement, &args)
 }
 
 /// Passes the rows of a view to `found` as texts, in the order of their keys. Only those are included that the caller
@@ -334,12 +278,8 @@ pub fn each_row_by_key(view: &View, relation: Oid, mut found: impl FnMut(&[Optio
     let order = order.chain(["t.ctid".to_owned()]).collect::<Vec<_>>().join(", ");
     let _plain = plain_output();
     let statement = format!("SELECT {} FROM ONLY {label} t ORDER BY {order}", texts.join(", "));
-    spi::connect(|spi| {
-        spi.each(&statement, Mode::Read, |row| {
+    Query::caller(Mode::Read).each(&statement, |row| {
             // SAFETY: each column is text.
             let text = |column| row.datum(column).map(|datum| unsafe { datum::text_of(datum) });
-            found(&(1..=texts.len()).map(text).collect::<Vec<_>>());
-            Ok(())
-        })
-    })
+            found(&(1..=texts.len()).map(text).collect::<Vec<_>>()); Ok(()) })
 }

@@ -1,13 +1,13 @@
 //! Definitions of views, and the objects that depend on them.
 
+use crate::catalog::query::{Query};
 use crate::catalog::upcasts::{has_view_upcasts, set_view_upcasts};
 use crate::catalog::{Feature, table_label};
 use crate::error::{Error, Result, internal, state};
-use crate::pg::datum;
-use crate::pg::spi::{self, Mode, Row, arg, as_owner};
+use crate::pg::spi::{self, Mode, Row, arg};
 use gundb_core::upcast::Upcasts;
 use gundb_core::view::Definition;
-use pgrx::pg_sys::{self, Oid};
+use pgrx::pg_sys::{Oid};
 use uuid::Uuid;
 
 /// A row of `gundb.view_definition`.
@@ -83,12 +83,9 @@ const VIEW_COLUMNS: &str = "relation::oid, number, stream, columns::text, key, t
                             CASE WHEN initial IS NOT NULL THEN gundb.view_reducer(relation)::oid END, initial::text";
 
 /// Returns an expression for the types that begin the rows of view `d`, which is NULL if there are none.
-pub(super) fn begins_expression() -> Result<&'static str> {
-    Ok(if Feature::ViewBegins.is_installed() {
+pub(super) fn begins_expression() -> &'static str { if Feature::ViewBegins.is_installed() {
         "(SELECT b.types FROM gundb.view_begin b WHERE b.view = d.number)"
-    } else {
-        "NULL::text[]"
-    })
+    } else { "NULL::text[]" }
 }
 
 /// Returns a query for the records of views, which ends with `clauses`.
@@ -98,45 +95,29 @@ fn select_records(clauses: &str) -> Result<String> {
     } else {
         "NULL::text[]"
     };
-    Ok(format!("SELECT {VIEW_COLUMNS}, {}, {upcasts} FROM gundb.view_definition d {clauses}", begins_expression()?))
+    Ok(format!("SELECT {VIEW_COLUMNS}, {}, {upcasts} FROM gundb.view_definition d {clauses}", begins_expression()))
 }
 
-fn record(row: Row) -> Result<ViewRecord> {
-    let damaged = || internal("gundb.view_definition holds a damaged row");
-    let texts = |column| {
-        // SAFETY: columns of type text[] without NULLs.
-        row.datum(column).map(|datum| unsafe {
-            let elements = crate::pg::datum::array_elements(datum, pg_sys::TEXTOID);
-            elements.into_iter().flatten().map(|element| datum::text_of(element).to_owned()).collect()
-        })
-    };
-    Ok(ViewRecord {
-        relation: row.oid(1).ok_or_else(damaged)?,
-        number: row.int4(2).ok_or_else(damaged)?,
-        stream: row.text(3).ok_or_else(damaged)?,
-        columns: row.text(4).ok_or_else(damaged)?,
-        key: row.text(5).ok_or_else(damaged)?,
-        types: texts(6),
+fn record(row: Row) -> Option<ViewRecord> { Some(ViewRecord {
+        relation: row.oid(1)?,
+        number: row.int4(2)?,
+        stream: row.text(3)?,
+        columns: row.text(4)?,
+        key: row.text(5)?,
+        types: row.texts_without_nulls(6),
         filter: row.text(7),
-        deletes: texts(8).ok_or_else(damaged)?,
-        begins: texts(12).unwrap_or_default(),
-        upcasts: texts(13).unwrap_or_default(),
-        strict: row.bool(9).ok_or_else(damaged)?,
+        deletes: row.texts_without_nulls(8)?,
+        begins: row.texts_without_nulls(12).unwrap_or_default(),
+        upcasts: row.texts_without_nulls(13).unwrap_or_default(),
+        strict: row.bool(9)?,
         reducer: row.text(11).map(|initial| ReducerRecord { function: row.oid(10).unwrap_or(Oid::INVALID), initial }),
     })
 }
 
 /// Returns the views of a stream, in the order in which they are maintained.
 pub fn views_of(stream: &str) -> Result<Vec<ViewRecord>> {
-    as_owner(|| {
-        spi::with_latest_snapshot(|| {
-            spi::connect(|spi| {
-                let statement = select_records("WHERE stream = $1 ORDER BY number")?;
-                let rows = spi.run(&statement, &[arg::text(stream)], Mode::Read, 0)?;
-                rows.iter().map(record).collect()
-            })
-        })
-    })
+    let statement = select_records("WHERE stream = $1 ORDER BY number")?;
+                Query::owner(Mode::Read).as_of_now().rows(&statement, &[arg::text(stream)], record)
 }
 
 /// Returns the view with this table.
@@ -146,34 +127,17 @@ pub fn view_of_table(relation: Oid) -> Result<Option<ViewRecord>> {
 
 /// Returns the view with this table, as the active snapshot shows it.
 pub fn view_in_snapshot(relation: Oid) -> Result<Option<ViewRecord>> {
-    as_owner(|| {
-        spi::connect(|spi| {
-            let statement = select_records("WHERE relation = $1")?;
-            let rows = spi.run(&statement, &[arg::oid(relation)], Mode::Read, 1)?;
-            rows.first().map(record).transpose()
-        })
-    })
+    let statement = select_records("WHERE relation = $1")?;
+            Query::owner(Mode::Read).first(&statement, &[arg::oid(relation)], record)
 }
 
 /// Returns the stream of the view whose table has this name, with or without a schema.
 pub fn stream_of_view(name: &str) -> Result<Option<String>> {
-    if !Feature::Views.is_installed() {
-        return Ok(None);
-    }
-    as_owner(|| {
-        spi::connect(|spi| {
-            let rows = spi.run(
-                "SELECT d.stream FROM gundb.view_definition d
+    let statement = "SELECT d.stream FROM gundb.view_definition d
                    JOIN pg_catalog.pg_class c ON c.oid = d.relation
                    JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
-                  WHERE $1 IN (c.relname, pg_catalog.format('%s.%s', n.nspname, c.relname)) ORDER BY d.number LIMIT 1",
-                &[arg::text(name)],
-                Mode::Read,
-                1,
-            )?;
-            Ok(rows.first().and_then(|row| row.text(1)))
-        })
-    })
+                  WHERE $1 IN (c.relname, pg_catalog.format('%s.%s', n.nspname, c.relname)) ORDER BY d.number LIMIT 1";
+Query::owner(Mode::Read).needs(Feature::Views).value(statement, &[arg::text(name)], Row::text)
 }
 
 /// Returns all views, ordered by number.
@@ -181,45 +145,33 @@ pub fn views() -> Result<Vec<ViewRecord>> {
     if !Feature::Views.is_installed() {
         return Ok(Vec::new());
     }
-    as_owner(|| {
-        spi::with_latest_snapshot(|| {
-            spi::connect(|spi| {
-                let statement = select_records("ORDER BY number")?;
-                spi.run(&statement, &[], Mode::Read, 0)?.iter().map(record).collect()
-            })
-        })
-    })
+    let statement = select_records("ORDER BY number")?;
+                Query::owner(Mode::Read).as_of_now().rows(&statement, &[], record)
 }
 
 /// Turns a view's table into a plain one.
 pub fn detach_view(record: &ViewRecord) -> Result<()> {
     let label = table_label(record.relation)?;
-    spi::connect(|spi| {
-        if record.reducer.is_some() {
-            spi.run_once(&format!("ALTER TABLE {label} ALTER COLUMN state DROP DEFAULT"), Mode::Write)?;
+    if record.reducer.is_some() {
+            Query::caller(Mode::Write).run_once(&format!("ALTER TABLE {label} ALTER COLUMN state DROP DEFAULT"))?;
         }
-        spi.run_once(&format!("DROP TRIGGER gundb_guard ON {label}"), Mode::Write).map(drop)
-    })
+        Query::caller(Mode::Write).run_once(&format!("DROP TRIGGER gundb_guard ON {label}"))
 }
 
 /// Returns a number that no view has had.
 pub fn new_view_number() -> Result<i32> {
-    as_owner(|| {
-        spi::connect(|spi| {
-            let statement = "SELECT pg_catalog.nextval('gundb.view_number')::integer";
-            let rows = spi.run(statement, &[], Mode::Write, 1)?;
-            rows.first().and_then(|row| row.int4(1)).ok_or_else(|| internal("a view was given no number"))
-        })
-    })
+    let statement = "SELECT pg_catalog.nextval('gundb.view_number')::integer";
+            Query::owner(Mode::Write).value(statement, &[], Row::int4)?.ok_or_else(|| internal("a view was given no number"))
 }
 
 /// Stores the definition of a view.
 pub fn insert_view(record: &ViewRecord) -> Result<()> {
-    as_owner(|| {
-        spi::connect(|spi| {
-            let args = [
+let statement = "INSERT INTO gundb.view_definition
+                        (relation, number, stream, columns, key, types, filter, deletes, strict, initial)
+                 VALUES ($1, $2, $3, $4::json, $5, $6, $7, $8, $9, $10::jsonb)";
+let args = [
                 arg::oid(record.relation),
-                arg::of(pg_sys::INT4OID, Some(record.number.into())),
+                arg::int4(record.number),
                 arg::text(&record.stream),
                 arg::text(&record.columns),
                 arg::text(&record.key),
@@ -229,28 +181,16 @@ pub fn insert_view(record: &ViewRecord) -> Result<()> {
                 arg::bool(record.strict),
                 arg::text_or_null(record.reducer.as_ref().map(|reducer| reducer.initial.as_str())),
             ];
-            spi.run(
-                "INSERT INTO gundb.view_definition
-                        (relation, number, stream, columns, key, types, filter, deletes, strict, initial)
-                 VALUES ($1, $2, $3, $4::json, $5, $6, $7, $8, $9, $10::jsonb)",
-                &args,
-                Mode::Write,
-                0,
-            )
-            .map(drop)
-        })
-    })?;
+             Query::owner(Mode::Write).run(statement, &args)?;
     set_view_upcasts(record.relation, &record.upcasts)
 }
 
 /// Gives a view a new number, under which its states are stored, and replaces its definition and upcasts.
 pub fn replace_view(record: &ViewRecord) -> Result<()> {
     set_view_upcasts(record.relation, &[])?;
-    as_owner(|| {
-        spi::connect(|spi| {
-            let args = [
+let args = [
                 arg::oid(record.relation),
-                arg::of(pg_sys::INT4OID, Some(record.number.into())),
+                arg::int4(record.number),
                 arg::text(&record.columns),
                 arg::text(&record.key),
                 super::text_array_arg(record.types.as_deref()),
@@ -259,16 +199,14 @@ pub fn replace_view(record: &ViewRecord) -> Result<()> {
                 arg::bool(record.strict),
             ];
             if !record.begins.is_empty() {
-                let number = arg::of(pg_sys::INT4OID, Some(record.number.into()));
+                let number = arg::int4(record.number);
                 let args = [number, super::text_array_arg(Some(&record.begins))];
-                spi.run("INSERT INTO gundb.view_begin (view, types) VALUES ($1, $2)", &args, Mode::Write, 0)?;
+                Query::owner(Mode::Write).run("INSERT INTO gundb.view_begin (view, types) VALUES ($1, $2)", &args)?;
             }
             let statement = "UPDATE gundb.view_definition
                                 SET number = $2, columns = $3::json, key = $4, types = $5, filter = $6, deletes = $7, strict = $8
                               WHERE relation = $1";
-            spi.run(statement, &args, Mode::Latest, 0).map(drop)
-        })
-    })?;
+             Query::owner(Mode::Latest).run(statement, &args)?;
     set_view_upcasts(record.relation, &record.upcasts)
 }
 
@@ -279,12 +217,8 @@ pub fn delete_view(record: &ViewRecord) -> Result<()> {
     super::shared_views::unshare(record.relation)?;
     super::clear_contested(Some(record.relation))?;
     super::clear_ignored(record.relation)?;
-    as_owner(|| {
-        spi::connect(|spi| {
-            let args = [arg::oid(record.relation)];
-            spi.run("DELETE FROM gundb.view_definition WHERE relation = $1", &args, Mode::Latest, 0).map(drop)
-        })
-    })
+    let args = [arg::oid(record.relation)];
+            Query::owner(Mode::Latest).run("DELETE FROM gundb.view_definition WHERE relation = $1", &args)
 }
 
 /// Deletes everything that is stored under a view's number.
@@ -302,15 +236,11 @@ pub fn clear_view_states(number: i32) -> Result<()> {
 }
 
 fn delete_rows_of_view(number: i32, tables: &[&str]) -> Result<()> {
-    as_owner(|| {
-        spi::connect(|spi| {
-            for table in tables {
-                let args = [arg::of(pg_sys::INT4OID, Some(number.into()))];
-                spi.run(&format!("DELETE FROM gundb.{table} WHERE view = $1"), &args, Mode::Latest, 0)?;
+    for table in tables {
+                let args = [arg::int4(number)];
+                Query::owner(Mode::Latest).run(&format!("DELETE FROM gundb.{table} WHERE view = $1"), &args)?;
             }
             Ok(())
-        })
-    })
 }
 
 /// Refuses to drop or detach a stream that has views.
@@ -329,56 +259,30 @@ pub fn refuse_if_viewed(stream: &str) -> Result<()> {
 
 /// Returns whether a table has the trigger that protects views.
 pub fn is_guarded(relation: Oid) -> Result<bool> {
-    spi::connect(|spi| {
-        let statement = "SELECT EXISTS (SELECT FROM pg_catalog.pg_trigger
+    let statement = "SELECT EXISTS (SELECT FROM pg_catalog.pg_trigger
                                          WHERE tgrelid = $1 AND tgfoid = pg_catalog.to_regproc('gundb.guard_view'))";
-        let rows = spi.run(statement, &[arg::oid(relation)], Mode::Latest, 1)?;
-        Ok(rows.first().and_then(|row| row.bool(1)) == Some(true))
-    })
+        Query::caller(Mode::Latest).is_true(statement, &[arg::oid(relation)])
 }
 
 /// Returns the table of the view that this trigger protects.
 pub fn view_of_trigger(trigger: Oid) -> Result<Option<String>> {
-    if !Feature::Views.is_installed() {
-        return Ok(None);
-    }
-    as_owner(|| {
-        spi::with_latest_snapshot(|| {
-            spi::connect(|spi| {
-                let rows = spi.run(
-                    "SELECT d.relation::pg_catalog.text FROM pg_catalog.pg_trigger t
+    let statement = "SELECT d.relation::pg_catalog.text FROM pg_catalog.pg_trigger t
                    JOIN gundb.view_definition d ON d.relation::oid = t.tgrelid
-                  WHERE t.oid = $1 AND t.tgfoid = pg_catalog.to_regproc('gundb.guard_view')",
-                    &[arg::oid(trigger)],
-                    Mode::Read,
-                    1,
-                )?;
-                Ok(rows.first().and_then(|row| row.text(1)))
-            })
-        })
-    })
+                  WHERE t.oid = $1 AND t.tgfoid = pg_catalog.to_regproc('gundb.guard_view')";
+Query::owner(Mode::Read).as_of_now().needs(Feature::Views).value(statement, &[arg::oid(trigger)], Row::text)
 }
 
 /// Returns the table whose views a trigger maintains, with the stream's name while the stamp trigger exists. It does
 /// not read gundb's own tables, which may be dropped already.
 pub fn maintained_by(trigger: Oid) -> Result<Option<(String, Option<String>)>> {
-    spi::with_latest_snapshot(|| {
-        spi::connect(|spi| {
-            let rows = spi.run(
-                "SELECT t.tgrelid::pg_catalog.regclass::text,
+    let statement = "SELECT t.tgrelid::pg_catalog.regclass::text,
                         pg_catalog.convert_from(
                             pg_catalog.substr(s.tgargs, 1, pg_catalog.octet_length(s.tgargs) - 1), 'UTF8')
                    FROM pg_catalog.pg_trigger t
                    LEFT JOIN pg_catalog.pg_trigger s
                           ON s.tgrelid = t.tgrelid AND s.tgnargs = 1 AND s.tgfoid = pg_catalog.to_regproc('gundb.stamp')
-                  WHERE t.oid = $1 AND t.tgfoid = pg_catalog.to_regproc('gundb.maintain')",
-                &[arg::oid(trigger)],
-                Mode::Read,
-                1,
-            )?;
-            Ok(rows.first().and_then(|row| Some((row.text(1)?, row.text(2)))))
-        })
-    })
+                  WHERE t.oid = $1 AND t.tgfoid = pg_catalog.to_regproc('gundb.maintain')";
+Query::caller(Mode::Read).as_of_now().first(statement, &[arg::oid(trigger)], |row| Some((row.text(1)?, row.text(2))))
 }
 
 /// Returns the error for an object that is not a view or does not exist.

@@ -450,6 +450,14 @@ impl Row {
         elements.into_iter().map(|element| element.map(|datum| unsafe { text_of(datum) }.to_owned())).collect()
     }
 
+    /// The texts of an array, of which NULLs are left out.
+    pub fn texts_without_nulls(&self, column: usize) -> Option<Vec<String>> {
+        // SAFETY: the statement's author knows that the column is text[].
+        let elements = unsafe { crate::pg::datum::array_elements(self.datum(column)?, pg_sys::TEXTOID) };
+        // SAFETY: elements of a text array.
+        Some(elements.into_iter().flatten().map(|datum| unsafe { text_of(datum) }.to_owned()).collect())
+    }
+
     pub fn clock(&self, column: usize) -> Result<Option<Clock>> {
         // SAFETY: as for `text`.
         let Some(bytes) = self.datum(column).map(|datum| unsafe { bytes_of(datum) }) else {
