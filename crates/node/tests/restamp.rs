@@ -113,5 +113,5 @@ fn only_restamped_events_are_permanently_dismissed_without_force() {
     }
     assert!(refused.iter().any(|reason| reason.contains("dismissed")), "{refused:?}");
     assert!(hub.pending().unwrap().is_empty());
-    assert_eq!(gundb_node::site::Site::pending(&hub).unwrap(), Vec::new(), "nor is it kept as evidence");
+    assert_eq!(gundb_node::site::SiteReader::pending(&hub).unwrap(), Vec::new(), "nor is it kept as evidence");
 }

@@ -9,7 +9,7 @@ use gundb_core::bundle::{WireLimits, decode_bundle, encode_bundle};
 use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::Accept;
 use gundb_core::{Clock, Dot, Hlc};
-use gundb_node::site::Site;
+use gundb_node::site::Task;
 use gundb_node::{Edge, New, Options};
 use gundb_replication::{
     BundleBuffer, ClientSession, Counts, Export, LinkConfiguration, Listener, Next, NodeStore, Origin, Request,
@@ -293,10 +293,12 @@ fn buffered_bundle_is_imported_once_a_session_fills_the_gap() {
     let clock = (*a.clock()).clone();
     a.append_one(event("s", "A", "k", "{}")).unwrap();
     let second = Export::begin(&a, Filter::all(), &clock).unwrap().next(&a).unwrap().unwrap();
-    assert_eq!(Site::import(&b, &encode_bundle(&second, 1)).unwrap().pending, 1);
+    let import = Task::Import { sender: None, bundle: encode_bundle(&second, 1) };
+    let (_, _, pending, _): (u64, u64, u64, Vec<String>) = import.run(&b).unwrap();
+    assert_eq!(pending, 1);
     meet(&b, &c);
     assert_eq!(b.buffered().unwrap().len(), 1, "a session opens nothing");
-    Site::retry_pending(&b, false).unwrap();
+    Task::RetryPending { accept: false }.run::<u64>(&b).unwrap();
     assert!(b.buffered().unwrap().is_empty());
     assert_eq!(b.digest(Some("s")).unwrap(), a.digest(Some("s")).unwrap());
 }
@@ -350,7 +352,7 @@ fn early_events_wait_for_their_time_or_stream_and_are_then_applied() {
     assert!(matches!(verdicts[..], [Verdict::Wait(Wait::Stream(_))]), "{verdicts:?}");
     assert_eq!(edge.pending().unwrap().len(), 1);
     let kinds = || {
-        let pending = gundb_node::site::Site::pending(&edge).unwrap();
+        let pending = gundb_node::site::SiteReader::pending(&edge).unwrap();
         pending.into_iter().map(|waiting| waiting.kind).collect::<Vec<_>>()
     };
     assert_eq!(kinds(), ["stream"]);

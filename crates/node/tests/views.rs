@@ -233,7 +233,7 @@ fn rows_of_arrays_match_the_specification_at_all_sites_with_reverts_and_repeated
 
 #[test]
 fn a_shared_view_waits_for_its_name_and_health_says_so() {
-    use gundb_node::site::Site;
+    use gundb_node::site::SiteReader;
     let directory = tempdir().unwrap();
     let [a, b] = ["a", "b"].map(|name| create(&directory.path().join(name), name));
     [&a, &b].into_iter().for_each(|site| assert!(site.create_stream("s", false).unwrap()));

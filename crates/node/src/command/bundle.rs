@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 
 use gundb_core::bundle::{From, decode_bundle, inspect, sealed_file};
 use gundb_core::{Clock, quantity};
-use gundb_replication::Counts;
 use serde_json::json;
 
 use crate::command::progress::Counted;
-use crate::command::{Context, keys, parse_clock, warn};
+use crate::command::{Context, parse_clock, warn};
 use crate::durable::{create_directories, sync_directory};
 use crate::error::{Error, Kind, Result};
+use crate::site::{Site, Task};
 use crate::store::Edge;
 use crate::store::transaction::now_ms;
 
@@ -70,11 +70,11 @@ impl Bundle {
             }
             Bundle::Import { files, from: None } => {
                 let site = context.site()?;
-                import(context, &files, |bytes| site.import(bytes)).and(site.close())
+                import(context, site.as_ref(), &files, None).and(site.close())
             }
             Bundle::Import { files, from: Some(sender) } => {
-                let site = keys::writable(context)?;
-                import(context, &files, |bytes| site.import_sealed(&sender, bytes))
+                let site = context.site_unchecked()?;
+                import(context, site.as_ref(), &files, Some(&sender))
             }
             Bundle::Unwrap { file } => {
                 context.out.bytes(sealed_file(&bytes_of(&file)?, &Edge::limits()).map_err(|why| damaged(&file, &why))?)
@@ -127,7 +127,8 @@ fn export_sealed(
     streams: Option<Vec<String>>,
     since: &Clock,
 ) -> Result<()> {
-    let (site, mut rows) = (keys::writable(context)?, Vec::new());
+    let site = context.site_unchecked()?;
+    let mut rows = Vec::new();
     prepare(context, directory)?;
     let began = now_ms();
     site.export_sealed(receiver, streams.as_deref(), since, &mut |bytes| {
@@ -182,17 +183,19 @@ fn write_whole(file: &Path, bytes: &[u8]) -> Result<()> {
     Ok(())
 }
 
-fn import(context: &mut Context, files: &[PathBuf], import_one: impl Fn(&[u8]) -> Result<Counts>) -> Result<()> {
+fn import(context: &mut Context, site: &dyn Site, files: &[PathBuf], sender: Option<&str>) -> Result<()> {
     let (rows, refused) = context.watched("importing", Counted::Bytes, |_, progress| {
         let sizes = files.iter().filter_map(|file| std::fs::metadata(file).ok());
         progress.expect(sizes.map(|file| file.len()).sum());
         let (mut rows, mut refused) = (Vec::new(), Vec::new());
         for file in files {
-            let bytes = bytes_of(file)?;
-            let counts = import_one(&bytes)
+            let bundle = bytes_of(file)?;
+            let bytes = bundle.len() as u64;
+            let task = Task::Import { sender: sender.map(str::to_owned), bundle };
+            let (new, known, pending, reasons): (u64, u64, u64, Vec<String>) = task
+                .run(site)
                 .map_err(|error| Error { message: format!("{}: {}", file.display(), error.message), ..error })?;
-            progress.advance(bytes.len() as u64);
-            let Counts { new, known, pending, refused: reasons } = counts;
+            progress.advance(bytes);
             rows.push(vec![
                 json!(file.display().to_string()),
                 json!(new),

@@ -9,7 +9,7 @@ use serde_json::json;
 use crate::command::read::PAGE_EVENTS;
 use crate::command::{Context, parse_clock};
 use crate::error::{Error, Kind, Result};
-use crate::site::{Page, Site};
+use crate::site::{Page, SiteReader};
 
 #[derive(Debug, clap::Args)]
 pub struct Compare {
@@ -103,7 +103,7 @@ impl Compare {
 }
 
 /// Returns true if a site with this clock has dropped an event of a stream that `holder` has.
-fn has_dropped_any(site: &dyn Site, clock: &Clock, holder: &dyn Site, stream: &str) -> Result<bool> {
+fn has_dropped_any(site: &dyn SiteReader, clock: &Clock, holder: &dyn SiteReader, stream: &str) -> Result<bool> {
     let mut page = Page::default();
     loop {
         let mut dots = Vec::new();
@@ -130,7 +130,7 @@ fn covered_by(clock: &Clock) -> BTreeMap<StreamId, u64> {
 }
 
 /// Returns the number of events in each stream of a site's clock that it does not hold.
-fn dropped_by(site: &dyn Site, clock: &Clock) -> Result<BTreeMap<StreamId, u64>> {
+fn dropped_by(site: &dyn SiteReader, clock: &Clock) -> Result<BTreeMap<StreamId, u64>> {
     let covered = covered_by(clock);
     let held = site.streams()?.into_iter().map(|stream| (StreamId::of_name(&stream.name), stream.events));
     Ok(held.filter_map(|(stream, held)| Some((stream, covered.get(&stream)?.saturating_sub(held)))).collect())

@@ -24,7 +24,7 @@ impl Consume {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let site = context.site()?;
         let next = site.consume(&self.consumer, &self.stream, &self.types, self.limit, &mut |event| {
-            read::tell(context, site.as_ref(), &event)
+            read::tell(context, site.reader(), &event)
         })?;
         // Events count as processed only once they are written out.
         context.out.flush()?;

@@ -6,25 +6,16 @@ use std::path::{Path, PathBuf};
 use axum::http::Method;
 use gundb_core::Hlc;
 use gundb_core::restamp::{ahead_ms, duration_text};
-use serde::de::IgnoredAny;
+use serde::de::{DeserializeOwned, IgnoredAny};
 
 use crate::command::output::Output;
 use crate::error::{Kind, Result};
 use crate::http::client::Client;
-use crate::site::Site;
-use crate::site::forgetting::Forgetting;
 use crate::site::postgres::Database;
-use crate::site::retention::Retention;
 use crate::site::served::Served;
-use crate::site::task::Task;
-use crate::site::trust::Trust;
+use crate::site::{Site, SiteReader, Task};
 use crate::store::transaction::now_ms;
 use crate::store::{Edge, Options};
-
-/// An edge store that takes writes, directly or through its daemon.
-pub(super) trait Writable: Site + Forgetting + Retention + Trust {}
-
-impl<T: Site + Forgetting + Retention + Trust> Writable for T {}
 
 /// Parameters that all commands share.
 pub struct Context {
@@ -95,18 +86,26 @@ impl Context {
 
     /// Opens the store for writing. If a daemon has it, writes go through the daemon.
     pub(super) fn site(&self) -> Result<Box<dyn Site>> {
-        Ok(match self.url() {
-            Some(url) => Box::new(Database::open(url)?),
-            None => self.writable()?,
-        })
-    }
-
-    /// Opens the edge store for writing, or connects to the daemon that has it.
-    pub(super) fn writable(&self) -> Result<Box<dyn Writable>> {
+        if let Some(url) = self.url() {
+            return Ok(Box::new(Database::open(url)?));
+        }
         match self.open() {
             Err(busy) if busy.kind == Kind::Busy => Ok(Box::new(Served::open(&self.store, self.options)?.ok_or(busy)?)),
             opened => Ok(Box::new(opened?)),
         }
+    }
+
+    /// Like [`Context::site`], but does not check first that a database has the extension.
+    pub(super) fn site_unchecked(&self) -> Result<Box<dyn Site>> {
+        match self.url() {
+            Some(url) => Ok(Box::new(Database::open_unchecked(url)?)),
+            None => self.site(),
+        }
+    }
+
+    /// Opens the store, carries out one task, and returns its result.
+    pub(super) fn run_task<T: DeserializeOwned>(&self, task: Task) -> Result<T> {
+        task.run(self.site_unchecked()?.as_ref())
     }
 
     /// Clears the state and the key of a peer. That reads nothing, so it also works beside a lazy daemon.
@@ -123,12 +122,12 @@ impl Context {
     }
 
     /// Opens the store for reading, also while another process writes to it.
-    pub(super) fn read(&self) -> Result<Box<dyn Site>> {
+    pub(super) fn read(&self) -> Result<Box<dyn SiteReader>> {
         self.read_other(&self.store)
     }
 
     /// Opens another store for reading.
-    pub(super) fn read_other(&self, store: &Path) -> Result<Box<dyn Site>> {
+    pub(super) fn read_other(&self, store: &Path) -> Result<Box<dyn SiteReader>> {
         match store.to_str().filter(|store| store.contains("://")) {
             Some(url) => Ok(Box::new(Database::open(url)?)),
             None => Ok(Box::new(Edge::open_to_read(store, self.options)?)),

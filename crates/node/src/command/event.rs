@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use crate::command::Context;
 use crate::command::text::{check_json, text_of};
 use crate::error::{Error, Kind, Result};
-use crate::site::EventType;
+use crate::site::{EventType, SiteReader};
 
 #[derive(Debug, clap::Subcommand)]
 pub enum Event {
@@ -48,7 +48,7 @@ pub enum Event {
     },
 }
 
-fn warn_of_paths(context: &Context, site: &dyn crate::site::Site, stream: &str) {
+fn warn_of_paths(context: &Context, site: &dyn SiteReader, stream: &str) {
     for (name, _) in site.views().unwrap_or_default().iter().filter(|(_, view)| view.stream == stream) {
         site.path_warnings(name).iter().for_each(|warning| context.warn(warning));
     }
@@ -63,7 +63,7 @@ impl Event {
                     schema.map_or_else(|| schema_file.map(|file| text_of(&file)).transpose(), |text| Ok(Some(text)))?;
                 let site = context.site()?;
                 let version = site.define_event(&stream, &kind, schema.as_deref())?;
-                warn_of_paths(context, site.as_ref(), &stream);
+                warn_of_paths(context, site.reader(), &stream);
                 site.close()?;
                 let line = format!("{kind}, version {version}");
                 context.out.tell(json!({ "stream": stream, "type": kind, "version": version }), line)
@@ -71,7 +71,7 @@ impl Event {
             Event::Upcast { stream, kind, to_version, mapping } => {
                 let site = context.site()?;
                 site.define_upcast(&stream, &kind, to_version, &mapping)?;
-                warn_of_paths(context, site.as_ref(), &stream);
+                warn_of_paths(context, site.reader(), &stream);
                 site.close()?;
                 let line = format!("{kind}, upcast to version {to_version}");
                 context.out.tell(json!({ "stream": stream, "type": kind, "version": to_version }), line)

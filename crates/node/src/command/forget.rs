@@ -10,7 +10,7 @@ use uuid::Uuid;
 use crate::command::Context;
 use crate::error::Result;
 use crate::site::forgetting::{Forgetting, ORDER_COLUMNS, RECEIPT_COLUMNS};
-use crate::site::postgres::connection::Connection;
+use crate::site::{Ordered, Task};
 use crate::store::Edge;
 
 #[derive(Debug, clap::Args)]
@@ -71,7 +71,7 @@ impl Forget {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let target = Target::of(self.key.as_deref(), self.ids)?;
         let keep: Vec<String> = self.keep.iter().map(|path| path.trim().to_owned()).collect();
-        let ordered = open(context)?.forget(&self.stream, &target, &keep)?;
+        let ordered: Ordered = context.run_task(Task::forget(self.stream, target, keep))?;
         ordered.warnings.iter().for_each(|warning| context.warn(warning));
         let line = format!("{} forgotten by order {}", quantity(ordered.events, "event"), ordered.id);
         context.out.tell(json!({ "id": ordered.id.to_string(), "events": ordered.events }), line)
@@ -81,11 +81,11 @@ impl Forget {
 impl Forgotten {
     pub fn run(self, context: &mut Context) -> Result<()> {
         match self.action {
-            Some(Action::Stop(Order { id })) => open(context)?.decide(id, Decision::Stop),
-            Some(Action::Approve(Order { id })) => open(context)?.decide(id, Decision::Approve),
-            Some(Action::After { time }) => open(context)?.set_forget_after(time),
+            Some(Action::Stop(Order { id })) => context.run_task(Task::Decide { id, decision: Decision::Stop }),
+            Some(Action::Approve(Order { id })) => context.run_task(Task::Decide { id, decision: Decision::Approve }),
+            Some(Action::After { time }) => context.run_task(Task::SetForgetAfter { time }),
             Some(Action::Restore(Order { id })) => {
-                let events = open(context)?.restore(id)?;
+                let events: u64 = context.run_task(Task::Restore { id })?;
                 context.out.tell(json!({ "events": events }), format!("{} appended anew", quantity(events, "event")))
             }
             Some(Action::Receipt(Order { id })) => list(context, &RECEIPT_COLUMNS, |site| site.receipt(id)),
@@ -101,9 +101,9 @@ fn list(
     read: impl Fn(&dyn Forgetting) -> Result<Vec<Vec<Option<String>>>>,
 ) -> Result<()> {
     // Opening a store for writing destroys what is due. If a daemon has it, the daemon does.
-    let rows = match open(context) {
+    let rows = match context.site_unchecked() {
         Err(_) if context.url().is_none() => read(&Edge::open_to_read(&context.store, context.options)?)?,
-        site => read(&*site?)?,
+        site => read(site?.reader().forgetting())?,
     };
     let rows = rows.into_iter().map(|row| row.into_iter().map(Value::from).collect());
     context.out.table(columns, &rows.collect::<Vec<_>>())
@@ -111,22 +111,16 @@ fn list(
 
 impl Acknowledge {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        open(context)?.acknowledge()
+        context.run_task(Task::Acknowledge)
     }
 }
 
 impl Retire {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        open(context)?.retire_site(&self.site)?.iter().for_each(|warning| context.warn(warning));
+        let warnings: Vec<String> = context.run_task(Task::RetireSite { name: self.site })?;
+        warnings.iter().for_each(|warning| context.warn(warning));
         Ok(())
     }
-}
-
-fn open(context: &Context) -> Result<Box<dyn Forgetting>> {
-    Ok(match context.url() {
-        Some(url) => Box::new(Connection::dial(url, None)?),
-        None => context.writable()?,
-    })
 }
 
 pub(super) fn parse_duration(text: &str) -> Result<Duration, &'static str> {

@@ -14,6 +14,7 @@ use crate::error::Result;
 use crate::peers::invite::{InviteOptions, invite, remarks};
 use crate::peers::peer;
 use crate::peers::scopes;
+use crate::site::Task;
 use crate::site::postgres::connection::{Connection, Value};
 use gundb_core::tracked::scope;
 use gundb_site::scopes::Remark;
@@ -121,8 +122,9 @@ impl Invite {
 
     fn at_edge(&self, context: &Context) -> Result<(String, Vec<String>)> {
         if self.replace {
-            let site = context.writable()?;
-            site.revoke_site(&self.name, false)?.iter().for_each(|warning| context.warn(warning));
+            let site = context.site()?;
+            let warnings: Vec<String> = Task::RevokeSite { name: self.name.clone(), undo: false }.run(site.as_ref())?;
+            warnings.iter().for_each(|warning| context.warn(warning));
             site.close()?;
         }
         let edge = context.open_beside_daemon()?;

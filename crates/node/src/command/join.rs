@@ -18,7 +18,7 @@ use crate::peers::join::{JoinOptions, Request};
 use crate::peers::peer;
 use crate::peers::sync::Outcome;
 use crate::site::postgres::connection::{Connection, Value};
-use crate::site::retention::Retention;
+use crate::site::{Task, postgres};
 use crate::store::Edge;
 use crate::store::transaction::now_ms;
 
@@ -89,7 +89,9 @@ impl Join {
         let is_role_new = self.owner.as_deref().map(|owner| schema::prepare(&connection, owner)).transpose()?;
         connection
             .row("SELECT gundb.join($1, $2)", &[Value::Text(&code.reveal()), Value::Maybe(self.address.as_deref())])?;
-        retentions.iter().try_for_each(|new| connection.set_retention(new).map(drop))?;
+        for new in retentions {
+            postgres::task::run(&connection, Task::SetRetention { new: new.clone() })?;
+        }
         if let Some((owner, invite)) = self.owner.as_deref().zip(request.invite()) {
             let values =
                 [Value::Text(&invite.inviter_name), Value::Text(owner), Value::Maybe((!self.follow).then_some("0"))];

@@ -2,9 +2,10 @@
 
 use serde_json::json;
 
+use crate::command::Context;
 use crate::command::view::warn_if_partial;
-use crate::command::{Context, retention};
 use crate::error::Result;
+use crate::site::Task;
 use crate::site::postgres::connection::{Connection, Value};
 use crate::store::{Edge, KeptChange};
 
@@ -52,7 +53,7 @@ impl Kept {
             Kept::Discard { name, key: Some(key), .. } => (name, KeptChange::DiscardRow(key), "has lost that kept row"),
             Kept::Accept { name, problem } => (name, KeptChange::Accept(problem), "goes on with its kept rows"),
         };
-        retention::open(context)?.change_kept(&name, &change)?;
+        context.run_task::<()>(Task::ChangeKept { view: name.clone(), change })?;
         let site = context.read()?;
         warn_if_partial(context, site.as_ref(), &name)?;
         context.out.tell(json!({ "view": name }), format!("view {name} {outcome}"))

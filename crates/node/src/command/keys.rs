@@ -8,6 +8,7 @@ use uuid::Uuid;
 
 use crate::command::{Context, time};
 use crate::error::{Error, Kind, Result};
+use crate::site::Task;
 use crate::site::postgres::connection::Connection;
 use crate::site::trust::{EVENT_COLUMNS, REVOCATION_COLUMNS, Rows, SITE_COLUMNS, Trust};
 use crate::store::Edge;
@@ -74,11 +75,12 @@ pub struct TakeBack {
 impl Key {
     pub fn run(self, context: &mut Context) -> Result<()> {
         if let [site, key] = self.accept.as_slice() {
-            writable(context)?.accept_key(site, key)?;
+            context.run_task::<()>(Task::AcceptKey { name: site.clone(), key: key.clone() })?;
             return context.out.tell(json!({ "site": site, "key": key }), format!("this key now signs for {site}"));
         }
         if let Some(setting) = self.require_signatures {
-            writable(context)?.require_signatures((setting != "auto").then_some(setting == "on"))?;
+            let is_required = (setting != "auto").then_some(setting == "on");
+            context.run_task::<()>(Task::RequireSignatures { setting: is_required })?;
             return context
                 .out
                 .tell(json!({ "require_signatures": setting }), format!("require signatures: {setting}"));
@@ -114,9 +116,10 @@ impl Sites {
 
 impl Revoke {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let site = writable(context)?;
-        site.revoke_site(&self.site, self.undo)?.iter().for_each(|warning| context.warn(warning));
-        show(context, &REVOCATION_COLUMNS, site.revocations()?)
+        let site = context.site_unchecked()?;
+        let warnings: Vec<String> = Task::RevokeSite { name: self.site, undo: self.undo }.run(site.as_ref())?;
+        warnings.iter().for_each(|warning| context.warn(warning));
+        show(context, &REVOCATION_COLUMNS, site.reader().trust().revocations()?)
     }
 }
 
@@ -126,7 +129,8 @@ impl Revoked {
             None => show(context, &REVOCATION_COLUMNS, read(context)?.revocations()?),
             Some(site) if !self.restore => show(context, &EVENT_COLUMNS, read(context)?.revoked_events(&site)?),
             Some(site) => {
-                let events = writable(context)?.restore_revoked(&site, self.before, self.ids.as_deref())?;
+                let task = Task::RestoreRevoked { name: site, before_ms: self.before, ids: self.ids };
+                let events: u64 = context.run_task(task)?;
                 context.out.tell(json!({ "events": events }), format!("{} brought back", quantity(events, "event")))
             }
         }
@@ -135,11 +139,11 @@ impl Revoked {
 
 impl TakeBack {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let site = writable(context)?;
-        let (events, outcome) = match &self.site {
-            Some(peer) => (site.take_back_events(peer)?, format!("will come back with the next exchange with {peer}")),
-            None => (site.give_up_events()?, "given up".to_owned()),
+        let (outcome, task) = match self.site {
+            Some(name) => (format!("will come back with the next exchange with {name}"), Task::TakeBackEvents { name }),
+            None => ("given up".to_owned(), Task::GiveUpEvents),
         };
+        let events: u64 = context.run_task(task)?;
         context.out.tell(json!({ "events": events }), format!("{} {outcome}", quantity(events, "event")))
     }
 }
@@ -147,14 +151,6 @@ impl TakeBack {
 fn show(context: &mut Context, columns: &[&str], rows: Rows) -> Result<()> {
     let rows = rows.into_iter().map(|row| row.into_iter().map(Value::from).collect());
     context.out.table(columns, &rows.collect::<Vec<_>>())
-}
-
-/// Connects to a PostgreSQL site, or opens an edge store for writing.
-pub(super) fn writable(context: &Context) -> Result<Box<dyn Trust>> {
-    Ok(match context.url() {
-        Some(url) => Box::new(Connection::dial(url, None)?),
-        None => context.writable()?,
-    })
 }
 
 /// Connects to a PostgreSQL site, or opens an edge store in the given way.

@@ -10,7 +10,7 @@ use crate::error::Result;
 use crate::site::admin::{Admin, Consumer};
 use crate::site::postgres::Database;
 use crate::site::postgres::consumers::Backlog;
-use crate::site::{Figures, PeerStatus, Site};
+use crate::site::{Figures, PeerStatus, SiteReader};
 use crate::store::Edge;
 
 /// Returns the metrics of a site.

@@ -14,9 +14,7 @@ use crate::error::{Error, Kind, Result};
 use crate::peers::peer::{Existing, NewPeer};
 use crate::peers::{nudge, peer, report};
 use crate::site::postgres::Database;
-use crate::site::postgres::connection::Connection;
-use crate::site::trust::Trust;
-use crate::site::{ListedPeer, Site};
+use crate::site::{ListedPeer, Site, Task};
 use crate::store::Edge;
 
 #[derive(Debug, clap::Subcommand)]
@@ -136,10 +134,9 @@ impl Peer {
                 (name, "has its interval")
             }
             Peer::Scope { name, value, withdraw } => {
-                let (values, site) = (listed_scopes(context, &value)?, context.writable()?);
-                for value in values {
-                    site.grant_scope(&name, &value, withdraw)?.iter().for_each(|warning| context.warn(warning));
-                }
+                let scopes = listed_scopes(context, &value)?;
+                let site = context.site()?;
+                grant_scopes(context, site.as_ref(), &name, scopes, withdraw)?;
                 site.close()?;
                 (name, scope_done(withdraw))
             }
@@ -191,10 +188,7 @@ impl Peer {
                 (name, "has its interval")
             }
             Peer::Scope { name, value, withdraw } => {
-                let connection = Connection::dial(context.url().unwrap_or_default(), None)?;
-                for value in listed_scopes(context, &value)? {
-                    connection.grant_scope(&name, &value, withdraw)?.iter().for_each(|warning| context.warn(warning));
-                }
+                grant_scopes(context, database, &name, listed_scopes(context, &value)?, withdraw)?;
                 (name, scope_done(withdraw))
             }
             Peer::Pause { name } => {
@@ -212,6 +206,15 @@ impl Peer {
         };
         tell(context, &name, done)
     }
+}
+
+/// Gives scopes to the site of this name, or withdraws them.
+fn grant_scopes(context: &Context, site: &dyn Site, name: &str, scopes: Vec<String>, withdraw: bool) -> Result<()> {
+    for scope in scopes {
+        let warnings: Vec<String> = Task::GrantScope { name: name.to_owned(), scope, withdraw }.run(site)?;
+        warnings.iter().for_each(|warning| context.warn(warning));
+    }
+    Ok(())
 }
 
 fn scope_done(withdraw: bool) -> &'static str {

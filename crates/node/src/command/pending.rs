@@ -6,7 +6,7 @@ use serde_json::json;
 use crate::command::time::parse_stamp;
 use crate::command::{Context, warn};
 use crate::error::Result;
-use crate::store::Dismissal;
+use crate::site::Task;
 
 #[derive(Debug, clap::Args)]
 pub struct Pending {
@@ -31,7 +31,7 @@ impl Pending {
     pub fn run(self, context: &mut Context) -> Result<()> {
         if self.dismiss {
             let site = context.site()?;
-            let Dismissal { transactions, left } = site.dismiss_pending(self.force)?;
+            let (transactions, left): (u64, u64) = Task::DismissPending { force: self.force }.run(site.as_ref())?;
             site.close()?;
             if left > 0 {
                 let message =
@@ -46,10 +46,11 @@ impl Pending {
         }
         if self.retry || self.accept {
             let site = context.site()?;
-            let taken = match self.until {
-                Some(until) => site.accept_pending_until(until)?,
-                None => site.retry_pending(self.accept)?,
+            let task = match self.until {
+                Some(until) => Task::AcceptPendingUntil { until },
+                None => Task::RetryPending { accept: self.accept },
             };
+            let taken: u64 = task.run(site.as_ref())?;
             site.close()?;
             return context.out.tell(json!({ "taken": taken }), format!("{} applied", quantity(taken, "transaction")));
         }

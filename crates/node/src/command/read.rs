@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::command::time::parse_stamp;
 use crate::command::{Context, parse_clock};
 use crate::error::{Error, Result};
-use crate::site::{Found, Page, ReadEvent, Site};
+use crate::site::{Found, Page, ReadEvent, SiteReader};
 
 /// Events per read.
 pub(super) const PAGE_EVENTS: usize = 1_000;
@@ -56,7 +56,7 @@ impl Read {
         self.print(context, site.as_ref())
     }
 
-    fn print(self, context: &mut Context, site: &dyn Site) -> Result<()> {
+    fn print(self, context: &mut Context, site: &dyn SiteReader) -> Result<()> {
         let mut left = self.limit.unwrap_or(usize::MAX);
         let after = match self.since {
             Some(stamp) => site.clock_before(&self.stream, stamp)?,
@@ -110,7 +110,7 @@ fn parse_since(text: &str) -> Result<Hlc, String> {
 }
 
 /// Reads all events available now, and moves the page behind them.
-fn read_all(site: &dyn Site, stream: &str, page: &mut Page, found: Found<'_, ReadEvent>) -> Result<()> {
+fn read_all(site: &dyn SiteReader, stream: &str, page: &mut Page, found: Found<'_, ReadEvent>) -> Result<()> {
     loop {
         let next = site.read(stream, page, PAGE_EVENTS, found)?;
         page.after = next.after;
@@ -128,7 +128,7 @@ fn before_the_last(clock: &Clock, stream: &str, events: usize) -> Clock {
 }
 
 /// Prints an event.
-pub fn tell(context: &mut Context, site: &dyn Site, event: &ReadEvent) -> Result<()> {
+pub fn tell(context: &mut Context, site: &dyn SiteReader, event: &ReadEvent) -> Result<()> {
     if context.out.is_json() {
         return context.out.line(document(event)?);
     }

@@ -5,13 +5,13 @@ use gundb_core::tracked::{ADD, Layout, TABLE_TRACKED};
 use serde_json::{Map, Value, json};
 
 use crate::error::Result;
-use crate::site::{Page, Site};
+use crate::site::{Page, SiteReader};
 
 /// Maximum definitions of a table that are read.
 const DEFINITIONS_MAX: usize = 10_000;
 
 /// Returns None unless a stream is the history of a tracked table.
-pub fn hint(site: &dyn Site, stream: &str) -> Result<Option<String>> {
+pub fn hint(site: &dyn SiteReader, stream: &str) -> Result<Option<String>> {
     let (mut layout, mut summed, mut group) = (None::<Layout>, Vec::new(), None);
     let page = Page { key: Some(stream.to_owned()), ..Page::default() };
     site.read(SYSTEM_STREAM, &page, DEFINITIONS_MAX, &mut |event| {
@@ -58,7 +58,7 @@ pub fn hint(site: &dyn Site, stream: &str) -> Result<Option<String>> {
 }
 
 /// Like [`hint`], for the name after the FROM of a query.
-pub fn hint_for_query(site: &dyn Site, query: &str) -> Result<Option<String>> {
+pub fn hint_for_query(site: &dyn SiteReader, query: &str) -> Result<Option<String>> {
     let name = query.split_whitespace().skip_while(|word| !word.eq_ignore_ascii_case("from")).nth(1);
     name.map_or(Ok(None), |name| hint(site, name.trim_end_matches(';').trim_matches('"')))
 }

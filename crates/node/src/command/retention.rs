@@ -10,9 +10,10 @@ use serde_json::json;
 use crate::command::Context;
 use crate::command::forget::parse_duration;
 use crate::error::{Error, Kind, Result};
+use crate::site::Task;
 use crate::site::forgetting::time;
 use crate::site::postgres::connection::{Connection, Value};
-use crate::site::retention::{RetainedStream, Retention};
+use crate::site::retention::{self, RetainedStream};
 use crate::store::{Edge, NewRetention};
 
 #[derive(Debug, clap::Args)]
@@ -39,7 +40,8 @@ impl Retain {
         let Retain { name, keep: Keep(keep), kept_by, shrink_views } = self;
         let kept_by = keep.and(kept_by);
         let new = NewRetention { stream: name.clone(), keep, kept_by, keeper_is_peer: false, shrink_views };
-        if !open(context)?.set_retention(&new)? && keep.is_some() && !is_group(&name) {
+        let has_stream: bool = context.run_task(Task::SetRetention { new: new.clone() })?;
+        if !has_stream && keep.is_some() && !is_group(&name) {
             context.note(&format!("stream \"{name}\" does not exist here; the retention applies once it does"));
         }
         keep.into_iter().for_each(|keep| warn_of_short_keep(context, &name, keep));
@@ -85,15 +87,15 @@ pub(super) fn warn_of_short_keep(context: &Context, stream: &str, keep: Duration
 }
 
 pub fn approve_deletion(context: &mut Context, name: &str) -> Result<()> {
-    let events = open(context)?.approve_deletion(name)?;
+    let events: u64 = context.run_task(Task::ApproveDeletion { stream: name.to_owned() })?;
     let line = format!("{} of stream {name} may go now", quantity(events, "old event"));
     context.out.tell(json!({ "stream": name, "events": events }), line)
 }
 
 pub fn list(context: &mut Context) -> Result<()> {
     let streams = match context.url() {
-        Some(url) => Connection::dial(url, None)?.retention()?,
-        None => Edge::open_to_read(&context.store, context.options)?.retention()?,
+        Some(url) => retention::at_database(&Connection::dial(url, None)?)?,
+        None => retention::at_edge(&Edge::open_to_read(&context.store, context.options)?)?,
     };
     let row = |RetainedStream { stream, keep_ms, kept_by, since_ms, held_up_by }| {
         [Some(stream), keep_ms.map(keep_text), kept_by, since_ms.and_then(time), held_up_by]
@@ -105,16 +107,10 @@ pub fn list(context: &mut Context) -> Result<()> {
 }
 
 pub fn accept_gap(context: &mut Context, name: &str) -> Result<()> {
-    let before = time(open(context)?.accept_gap(name)?).unwrap_or_default();
+    let before_ms: u64 = context.run_task(Task::AcceptGap { stream: name.to_owned() })?;
+    let before = time(before_ms).unwrap_or_default();
     let line = format!("stream {name} does without the missing events from before {before}");
     context.out.tell(json!({ "stream": name, "before": before }), line)
-}
-
-pub(super) fn open(context: &Context) -> Result<Box<dyn Retention>> {
-    Ok(match context.url() {
-        Some(url) => Box::new(Connection::dial(url, None)?),
-        None => context.writable()?,
-    })
 }
 
 fn parse_keep(text: &str) -> Result<Keep, String> {

@@ -32,7 +32,7 @@ impl Revert {
         let site = context.site()?;
         let id = |name: &EventName| match name {
             EventName::Id(id) => Ok(*id),
-            EventName::Dot(dot) => site.id_of(dot),
+            EventName::Dot(dot) => site.reader().id_of(dot),
         };
         let reverts = site.revert(&self.stream, &self.ids.iter().map(id).collect::<Result<Vec<_>>>()?)?;
         site.close()?;

@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 
 use crate::command::context::Context;
 use crate::error::{Error, Kind, Result};
-use crate::site::Site;
+use crate::site::SiteReader;
 use crate::view::range::RowRange;
 use crate::view::{Row, View, key_values};
 
@@ -40,7 +40,7 @@ pub struct Rows {
 
 impl Rows {
     /// Prints rows as they arrive. For people it collects them first, to align the columns.
-    pub fn show(self, context: &mut Context, site: &dyn Site, view: &View, at: Option<&Clock>) -> Result<()> {
+    pub fn show(self, context: &mut Context, site: &dyn SiteReader, view: &View, at: Option<&Clock>) -> Result<()> {
         let range = self.range(view)?;
         let mut cells: Vec<Vec<String>> = Vec::new();
         let print = |row: Row| {

@@ -5,7 +5,7 @@ use serde_json::json;
 use crate::command::Context;
 use crate::command::progress::Counted;
 use crate::error::{Error, Kind, Result};
-use crate::site::Walked;
+use crate::site::{Task, Walked};
 
 #[derive(Debug, clap::Args)]
 pub struct SelfCheck {}
@@ -13,7 +13,8 @@ pub struct SelfCheck {}
 impl SelfCheck {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let site = context.site()?;
-        let all = context.watched("checking", Counted::Unknown, |_, _| site.self_check())?;
+        let all: Vec<Walked> =
+            context.watched("checking", Counted::Unknown, |_, _| Task::SelfCheck.run(site.as_ref()))?;
         site.close()?;
         let row = |one: &Walked| {
             let [agrees_with, differs_from] = [&one.agrees_with, &one.differs_from].map(|names| json!(names));

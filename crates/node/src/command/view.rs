@@ -14,7 +14,7 @@ use crate::command::text::{check_json, text_of, text_within};
 use crate::command::time::parse_time;
 use crate::command::{Context, output, parse_clock};
 use crate::error::{Error, Kind, Result};
-use crate::site::Site;
+use crate::site::SiteReader;
 use crate::site::inspect::{Conflict, Inspect};
 use crate::site::postgres::Database;
 use crate::store::Edge;
@@ -162,7 +162,7 @@ pub enum View {
 }
 
 /// Returns a view. If a stream has its name, the error says so.
-fn find(site: &dyn Site, name: &str) -> Result<Arc<crate::view::View>> {
+fn find(site: &dyn SiteReader, name: &str) -> Result<Arc<crate::view::View>> {
     site.view(name).or_else(|error| match site.streams()?.iter().any(|stream| stream.name == name) {
         true => Err(Error::new(Kind::NotFound, format!("\"{name}\" is a stream, not a view")).hint(
             read_copy::hint(site, name)
@@ -192,7 +192,7 @@ impl View {
             View::Withdraw { name } => {
                 let site = context.site()?;
                 site.withdraw_view(&name)?;
-                site.unshared_warning(&name)?.iter().for_each(|warning| context.warn(warning));
+                site.reader().unshared_warning(&name)?.iter().for_each(|warning| context.warn(warning));
                 site.close()?;
                 context.out.tell(json!({ "view": name }), format!("view {name} withdrawn"))
             }
@@ -225,9 +225,9 @@ impl View {
                     }
                 })?;
                 if is_new {
-                    warn_of_undefined_types(context, site.as_ref(), &name)?;
-                    warn_of_left_out(context, site.as_ref(), &name)?;
-                    site.path_warnings(&name).iter().for_each(|warning| context.warn(warning));
+                    warn_of_undefined_types(context, site.reader(), &name)?;
+                    warn_of_left_out(context, site.reader(), &name)?;
+                    site.reader().path_warnings(&name).iter().for_each(|warning| context.warn(warning));
                 }
                 site.close()?;
                 let line = format!("view {name} {}", if is_new { "made" } else { "already exists" });
@@ -299,7 +299,7 @@ impl View {
                 let site = context.site()?;
                 let rows =
                     context.watched("building", Counted::Steps, |_, progress| site.rebuild_view(&name, progress))?;
-                warn_of_left_out(context, site.as_ref(), &name)?;
+                warn_of_left_out(context, site.reader(), &name)?;
                 site.close()?;
                 context
                     .out
@@ -330,23 +330,23 @@ fn define(
     context: &mut Context,
     name: &str,
     version: Option<i32>,
-    definition: impl FnOnce(&dyn Site) -> Result<Definition>,
+    definition: impl FnOnce(&dyn SiteReader) -> Result<Definition>,
 ) -> Result<()> {
     let site = context.site()?;
-    let definition = definition(site.as_ref())?;
+    let definition = definition(site.reader())?;
     let is_new = context.watched("building", Counted::Steps, |_, progress| match version {
         Some(version) => site.define_view(name, version, definition),
         None => site.create_view(name, definition, progress),
     })?;
     if is_new {
-        find(site.as_ref(), name)?.remarks().iter().for_each(|remark| context.warn(remark));
-        warn_of_undefined_types(context, site.as_ref(), name)?;
-        warn_of_left_out(context, site.as_ref(), name)?;
-        warn_of_window(context, site.as_ref(), name)?;
-        site.path_warnings(name).iter().for_each(|warning| context.warn(warning));
+        find(site.reader(), name)?.remarks().iter().for_each(|remark| context.warn(remark));
+        warn_of_undefined_types(context, site.reader(), name)?;
+        warn_of_left_out(context, site.reader(), name)?;
+        warn_of_window(context, site.reader(), name)?;
+        site.reader().path_warnings(name).iter().for_each(|warning| context.warn(warning));
     }
     if version.is_some() {
-        site.unshared_warning(name)?.iter().for_each(|warning| context.warn(warning));
+        site.reader().unshared_warning(name)?.iter().for_each(|warning| context.warn(warning));
     }
     site.close()?;
     let outcome = match (is_new, version) {
@@ -358,7 +358,7 @@ fn define(
 }
 
 /// Warns if a view lacks the old events of its stream.
-pub(super) fn warn_if_partial(context: &Context, site: &dyn Site, name: &str) -> Result<()> {
+pub(super) fn warn_if_partial(context: &Context, site: &dyn SiteReader, name: &str) -> Result<()> {
     if let Some(before) = site.partial_before_ms(name)?.and_then(crate::site::forgetting::time) {
         context.warn(&format!("view \"{name}\" is partial: this site does not keep its events from before {before}"));
     }
@@ -366,7 +366,7 @@ pub(super) fn warn_if_partial(context: &Context, site: &dyn Site, name: &str) ->
 }
 
 /// Warns if a view's stream has a retention.
-fn warn_of_window(context: &Context, site: &dyn Site, name: &str) -> Result<()> {
+fn warn_of_window(context: &Context, site: &dyn SiteReader, name: &str) -> Result<()> {
     let retained = site.retained_streams().unwrap_or_default();
     if !retained.is_empty() {
         let view = find(site, name)?;
@@ -379,7 +379,7 @@ fn warn_of_window(context: &Context, site: &dyn Site, name: &str) -> Result<()> 
 }
 
 /// Warns if a view that was just built lacks events.
-fn warn_of_left_out(context: &Context, site: &dyn Site, name: &str) -> Result<()> {
+fn warn_of_left_out(context: &Context, site: &dyn SiteReader, name: &str) -> Result<()> {
     let left_out = site.view_left_out(name)?;
     if let Some((_, first)) = left_out.first() {
         let count = quantity(left_out.len() as u64, "event");
@@ -389,7 +389,7 @@ fn warn_of_left_out(context: &Context, site: &dyn Site, name: &str) -> Result<()
 }
 
 /// Warns of event types that a view names, and that its closed stream does not accept.
-fn warn_of_undefined_types(context: &Context, site: &dyn Site, name: &str) -> Result<()> {
+fn warn_of_undefined_types(context: &Context, site: &dyn SiteReader, name: &str) -> Result<()> {
     let view = find(site, name)?;
     let stream = &view.definition.stream;
     if site.streams()?.iter().any(|row| row.name == *stream && row.closed) {

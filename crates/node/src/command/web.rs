@@ -23,7 +23,7 @@ pub struct Web {
 impl Web {
     pub fn run(self, context: &mut Context) -> Result<()> {
         // Report a wrong store here instead of in the browser.
-        context.read()?.close()?;
+        drop(context.read()?);
         let source = source(context.url(), &context.store, context);
         let at = |address| Console::start(&Settings { address, hosts: self.web_host.clone() }, None);
         let local = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));

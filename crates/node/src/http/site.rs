@@ -11,8 +11,7 @@ use crate::http::response::{Answer, invalid};
 use crate::peers::application::refusal;
 use crate::peers::config::Config;
 use crate::peers::{peer, report};
-use crate::site::task::Task;
-use crate::site::{PeerStatus, Site, health_row};
+use crate::site::{PeerStatus, Site, SiteReader, health_row};
 
 pub async fn status(call: Call) -> Answer {
     call.run(|counter, caller, _| {
@@ -70,7 +69,7 @@ pub async fn reload_grants(call: Call) -> Answer {
 pub async fn run_task(call: Call) -> Answer {
     call.run(|counter, caller, body| {
         let edge = counter.edge_of(caller)?;
-        text(&json!({ "result": object::<Task>(body)?.run(edge).map_err(refusal)? }))
+        text(&json!({ "result": edge.run_task(object(body)?).map_err(refusal)? }))
     })
     .await
 }

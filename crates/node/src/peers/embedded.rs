@@ -19,7 +19,7 @@ use crate::peers::join::{JoinOptions, Request};
 use crate::peers::supervisor::{LOOKS_EVERY, Supervisor, Watched};
 use crate::peers::sync::{self, Outcome};
 use crate::peers::{peer, report};
-use crate::site::{PeerStatus, Site};
+use crate::site::{PeerStatus, SiteReader};
 use crate::store::Edge;
 
 impl Edge {

@@ -12,9 +12,7 @@ use serde::Deserialize;
 use uuid::Uuid;
 
 use crate::error::Result;
-use crate::site::forgetting::Forgetting;
 use crate::site::postgres::consumers::ParkedEvent;
-use crate::site::trust::Trust;
 
 /// The states of `gundb.forgotten`, from done to furthest behind.
 pub(super) const ORDER_STATES: [&str; 7] =
@@ -24,8 +22,6 @@ pub(super) const SITE_ADMITTED: &str = "SiteAdmitted";
 
 /// A site that can be looked after.
 pub trait Admin {
-    fn trust(&self) -> &dyn Trust;
-    fn forgetting(&self) -> &dyn Forgetting;
     /// Returns the last code for each name, by name.
     fn codes(&self) -> Result<Vec<Code>>;
     /// Returns the admissions of devices at any site, oldest first.

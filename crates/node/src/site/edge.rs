@@ -1,31 +1,30 @@
-//! [`Site`] for an edge store.
+//! [`Site`] and [`SiteReader`] for an edge store.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use gundb_core::bundle::Frame;
 use gundb_core::bundle::{Bundle, decode_bundle, encode_bundle};
 use gundb_core::health::Finding;
 use gundb_core::report::SiteStatus;
-use gundb_core::self_check::Checked;
 use gundb_core::sync::filter::Filter;
-use gundb_core::sync::message::Accept;
 use gundb_core::{Chain, Clock, Dot, Hlc, SiteId, StreamId};
-use gundb_replication::courier::envelope::open_imported;
-use gundb_replication::{Counts, Export, NodeStore, Origin, Store, StoreError, import_bundle, open_buffered};
+use gundb_replication::{Export, NodeStore, Store, StoreError};
+use gundb_trust::parcel;
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
 use crate::progress::Progress;
-use crate::site::retention::{RetainedStream, Retention};
+use crate::site::forgetting::Forgetting;
+use crate::site::retention::{self, RetainedStream};
+use crate::site::trust::Trust;
 use crate::site::{
-    EventType, Figures, Found, KnownSite, Next, Page, PeerStatus, Pending, ReadEvent, Reverted, Site, StreamRow,
-    Walked, edge_health,
+    EventType, Figures, Found, KnownSite, Next, Page, PeerStatus, Pending, ReadEvent, Reverted, Site, SiteReader,
+    StreamRow, Task, edge_health, edge_task,
 };
 use crate::store::reader::Reader;
 use crate::store::transaction::now_ms;
-use crate::store::{Appended, Dismissal, Edge, New, Selection, apply};
+use crate::store::{Appended, Edge, New, Selection, apply};
 use crate::view::range::RowRange;
 use crate::view::{Change, Definition, Row, View};
 
@@ -34,58 +33,21 @@ const LOOK_EVERY: Duration = Duration::from_millis(200);
 /// Compression level of bundles. Higher than in sessions, since couriers may be slow.
 const LEVEL: i32 = 6;
 
-/// Origin of a bundle that a user imports: no named peer, and events of any site. PostgreSQL sites do the same.
-fn by_hand() -> Origin {
-    Origin { peer: String::new(), accept: Accept::Any }
-}
-
 impl Site for Edge {
+    fn reader(&self) -> &dyn SiteReader {
+        self
+    }
+
+    fn run_task(&self, task: Task) -> Result<serde_json::Value> {
+        edge_task::run(self, task)
+    }
+
     fn close(self: Box<Self>) -> Result<()> {
         Edge::close(*self)
     }
 
     fn create_stream(&self, name: &str, closed: bool) -> Result<bool> {
         Edge::create_stream(self, name, closed)
-    }
-
-    fn streams(&self) -> Result<Vec<StreamRow>> {
-        let (shown, snapshot) = (self.shown(), self.snapshot()?);
-        let (counts, mut rows) = (snapshot.event_counts(&Clock::new(), &snapshot.clock()?)?, Vec::new());
-        for (name, stream) in &shown.definitions.streams {
-            let heads = snapshot.lanes(Some(stream.id))?;
-            rows.push(StreamRow {
-                name: name.clone(),
-                events: counts.get(&stream.id).copied().unwrap_or(0),
-                lanes: heads.len() as u64,
-                types: stream.types.len() as u64,
-                closed: stream.closed,
-            });
-        }
-        Ok(rows)
-    }
-
-    fn partial_before_ms(&self, view: &str) -> Result<Option<u64>> {
-        Ok(self.partial_before(&*Edge::view(self, view)?)?.map(Hlc::millis))
-    }
-
-    fn retained_streams(&self) -> Result<Vec<RetainedStream>> {
-        self.retention()
-    }
-
-    fn stream_name(&self, stream: StreamId) -> Result<Option<String>> {
-        Ok(self.shown().definitions.name(stream).map(str::to_owned))
-    }
-
-    fn sites(&self) -> Result<Vec<KnownSite>> {
-        let shown = self.shown();
-        let named = shown.definitions.sites.keys().copied();
-        let ids: BTreeSet<SiteId> = named.chain(shown.clock.iter().map(|dot| dot.site)).chain([shown.site]).collect();
-        let known = |id| KnownSite { id, name: shown.definitions.site_name(id), is_own: id == shown.site };
-        Ok(ids.into_iter().map(known).collect())
-    }
-
-    fn site_name(&self, site: SiteId) -> Result<String> {
-        Ok(self.shown().definitions.site_name(site))
     }
 
     fn define_upcast(&self, stream: &str, kind: &str, version: i32, mapping: &str) -> Result<()> {
@@ -96,37 +58,8 @@ impl Site for Edge {
         Edge::define_event(self, stream, kind, schema)
     }
 
-    fn event_types(&self, stream: &str) -> Result<Vec<EventType>> {
-        let shown = self.shown();
-        let types = shown.definitions.stream(stream)?.types.iter();
-        Ok(types
-            .map(|(name, defined)| EventType {
-                name: name.clone(),
-                version: defined.version,
-                schema: defined.schema.clone(),
-            })
-            .collect())
-    }
-
     fn append(&self, events: Vec<New>, depends_on: Option<Clock>) -> Result<Vec<Appended>> {
         Edge::append(self, events, depends_on)
-    }
-
-    fn warnings(&self, appended: &[Appended]) -> Result<Vec<String>> {
-        Ok([self.views_not_updated(appended)?, self.stranding_warnings(appended).unwrap_or_default()].concat())
-    }
-
-    fn read(&self, stream: &str, page: &Page, events_max: usize, found: Found<'_, ReadEvent>) -> Result<Next> {
-        let selection = Selection { kind: page.kind.as_deref(), key: page.key.as_deref() };
-        let reading = self.read_selected(stream, selection, &page.after, events_max)?;
-        reading.events.into_iter().map(ReadEvent::from).try_for_each(found)?;
-        Ok(Next { after: reading.after, more: reading.more })
-    }
-
-    fn await_news(&self, _stream: &str) -> Result<()> {
-        // Another process writes the file and sends no notification.
-        std::thread::sleep(LOOK_EVERY);
-        self.renew()
     }
 
     fn consume(
@@ -152,20 +85,6 @@ impl Site for Edge {
         }
     }
 
-    fn id_of(&self, dot: &Dot) -> Result<Uuid> {
-        Ok(self.event(dot)?.id)
-    }
-
-    fn stored_data(&self, stream: &str, ids: &[Uuid]) -> Result<BTreeMap<Uuid, String>> {
-        let snapshot = self.snapshot()?;
-        let mut stored = BTreeMap::new();
-        for id in ids {
-            let first = snapshot.events_of_id(StreamId::of_name(stream), id)?.into_iter().next();
-            stored.extend(first.map(|(_, event)| (*id, event.data)));
-        }
-        Ok(stored)
-    }
-
     fn revert(&self, stream: &str, ids: &[Uuid]) -> Result<Vec<Reverted>> {
         let reverts = Edge::revert(self, stream, ids)?;
         Ok(reverts.into_iter().map(|Appended { id, dot, .. }| Reverted { id, dot }).collect())
@@ -181,6 +100,132 @@ impl Site for Edge {
 
     fn withdraw_view(&self, name: &str) -> Result<()> {
         Edge::withdraw_view(self, name)
+    }
+
+    fn create_reducer_view(&self, _name: &str, _stream: &str, _reducer: &str, _key: &str) -> Result<bool> {
+        Err(Error::new(Kind::Invalid, "reducers are SQL functions, which an edge node cannot run")
+            .hint("Create the view at a PostgreSQL site, or define it with folds instead."))
+    }
+
+    fn rebuild_view(&self, name: &str, progress: &Progress) -> Result<u64> {
+        Edge::rebuild_view_told(self, name, progress)
+    }
+
+    fn drop_view(&self, name: &str) -> Result<()> {
+        Edge::drop_view(self, name)
+    }
+
+    fn export(
+        &self,
+        streams: Option<&[String]>,
+        since: &Clock,
+        progress: &Progress,
+        found: Found<'_, (Bundle, Vec<u8>)>,
+    ) -> Result<()> {
+        self.export_numbered(streams, since, progress, || Store::next_bundle_number(self), found)
+    }
+
+    fn export_sealed(
+        &self,
+        receiver: &str,
+        streams: Option<&[String]>,
+        since: &Clock,
+        found: Found<'_, Vec<u8>>,
+    ) -> Result<()> {
+        self.export_sealed_by(self, receiver, streams, since, found)
+    }
+}
+
+impl SiteReader for Edge {
+    fn trust(&self) -> &dyn Trust {
+        self
+    }
+
+    fn forgetting(&self) -> &dyn Forgetting {
+        self
+    }
+
+    fn streams(&self) -> Result<Vec<StreamRow>> {
+        let (shown, snapshot) = (self.shown(), self.snapshot()?);
+        let (counts, mut rows) = (snapshot.event_counts(&Clock::new(), &snapshot.clock()?)?, Vec::new());
+        for (name, stream) in &shown.definitions.streams {
+            let heads = snapshot.lanes(Some(stream.id))?;
+            rows.push(StreamRow {
+                name: name.clone(),
+                events: counts.get(&stream.id).copied().unwrap_or(0),
+                lanes: heads.len() as u64,
+                types: stream.types.len() as u64,
+                closed: stream.closed,
+            });
+        }
+        Ok(rows)
+    }
+
+    fn partial_before_ms(&self, view: &str) -> Result<Option<u64>> {
+        Ok(self.partial_before(&*Edge::view(self, view)?)?.map(Hlc::millis))
+    }
+
+    fn retained_streams(&self) -> Result<Vec<RetainedStream>> {
+        retention::at_edge(self)
+    }
+
+    fn stream_name(&self, stream: StreamId) -> Result<Option<String>> {
+        Ok(self.shown().definitions.name(stream).map(str::to_owned))
+    }
+
+    fn sites(&self) -> Result<Vec<KnownSite>> {
+        let shown = self.shown();
+        let named = shown.definitions.sites.keys().copied();
+        let ids: BTreeSet<SiteId> = named.chain(shown.clock.iter().map(|dot| dot.site)).chain([shown.site]).collect();
+        let known = |id| KnownSite { id, name: shown.definitions.site_name(id), is_own: id == shown.site };
+        Ok(ids.into_iter().map(known).collect())
+    }
+
+    fn site_name(&self, site: SiteId) -> Result<String> {
+        Ok(self.shown().definitions.site_name(site))
+    }
+
+    fn event_types(&self, stream: &str) -> Result<Vec<EventType>> {
+        let shown = self.shown();
+        let types = shown.definitions.stream(stream)?.types.iter();
+        Ok(types
+            .map(|(name, defined)| EventType {
+                name: name.clone(),
+                version: defined.version,
+                schema: defined.schema.clone(),
+            })
+            .collect())
+    }
+
+    fn warnings(&self, appended: &[Appended]) -> Result<Vec<String>> {
+        Ok([self.views_not_updated(appended)?, self.stranding_warnings(appended).unwrap_or_default()].concat())
+    }
+
+    fn read(&self, stream: &str, page: &Page, events_max: usize, found: Found<'_, ReadEvent>) -> Result<Next> {
+        let selection = Selection { kind: page.kind.as_deref(), key: page.key.as_deref() };
+        let reading = self.read_selected(stream, selection, &page.after, events_max)?;
+        reading.events.into_iter().map(ReadEvent::from).try_for_each(found)?;
+        Ok(Next { after: reading.after, more: reading.more })
+    }
+
+    fn await_news(&self, _stream: &str) -> Result<()> {
+        // Another process writes the file and sends no notification.
+        std::thread::sleep(LOOK_EVERY);
+        self.renew()
+    }
+
+    fn id_of(&self, dot: &Dot) -> Result<Uuid> {
+        Ok(self.event(dot)?.id)
+    }
+
+    fn stored_data(&self, stream: &str, ids: &[Uuid]) -> Result<BTreeMap<Uuid, String>> {
+        let snapshot = self.snapshot()?;
+        let mut stored = BTreeMap::new();
+        for id in ids {
+            let first = snapshot.events_of_id(StreamId::of_name(stream), id)?.into_iter().next();
+            stored.extend(first.map(|(_, event)| (*id, event.data)));
+        }
+        Ok(stored)
     }
 
     fn path_warnings(&self, name: &str) -> Vec<String> {
@@ -202,11 +247,6 @@ impl Site for Edge {
         }))
     }
 
-    fn create_reducer_view(&self, _name: &str, _stream: &str, _reducer: &str, _key: &str) -> Result<bool> {
-        Err(Error::new(Kind::Invalid, "reducers are SQL functions, which an edge node cannot run")
-            .hint("Create the view at a PostgreSQL site, or define it with folds instead."))
-    }
-
     fn views(&self) -> Result<Vec<(String, Definition)>> {
         Ok(self.shown().views.0.iter().map(|(name, view)| (name.clone(), view.definition.clone())).collect())
     }
@@ -224,24 +264,8 @@ impl Site for Edge {
         Edge::view_history(self, name, key)
     }
 
-    fn self_check(&self) -> Result<Vec<Walked>> {
-        let walked = |Checked { name, record, .. }| {
-            let (agrees_with, differs_from) = (record.sites(true), record.sites(false));
-            Walked { name, keys: record.keys, differing: record.differing, agrees_with, differs_from }
-        };
-        Ok(Edge::self_check(self)?.into_iter().map(walked).collect())
-    }
-
     fn check_view(&self, name: &str) -> Result<Vec<(String, String)>> {
         Edge::check_view(self, name)
-    }
-
-    fn rebuild_view(&self, name: &str, progress: &Progress) -> Result<u64> {
-        Edge::rebuild_view_told(self, name, progress)
-    }
-
-    fn drop_view(&self, name: &str) -> Result<()> {
-        Edge::drop_view(self, name)
     }
 
     fn view_digest(&self, name: &str) -> Result<[u8; 16]> {
@@ -250,25 +274,6 @@ impl Site for Edge {
 
     fn view_left_out(&self, name: &str) -> Result<Vec<(Dot, String)>> {
         Edge::view_left_out(self, name)
-    }
-
-    fn export(
-        &self,
-        streams: Option<&[String]>,
-        since: &Clock,
-        progress: &Progress,
-        found: Found<'_, (Bundle, Vec<u8>)>,
-    ) -> Result<()> {
-        self.export_numbered(streams, since, progress, || Store::next_bundle_number(self), found)
-    }
-
-    fn import(&self, bundle: &[u8]) -> Result<Counts> {
-        let limits = Edge::limits();
-        if Frame::read(bundle).is_ok_and(|frame| frame.kind.sealed().is_some()) {
-            return self.import(&open_imported(self, bundle, None, &limits)?);
-        }
-        self.read_keys(|keys| gundb_trust::revocation::check_bundle(keys, bundle, &limits))?;
-        Ok(import_bundle(self, &by_hand(), bundle, &limits)?)
     }
 
     fn now_ms(&self) -> Result<u64> {
@@ -383,19 +388,6 @@ impl Site for Edge {
         }
         Ok(all)
     }
-
-    fn retry_pending(&self, accept: bool) -> Result<u64> {
-        open_buffered(self, &Edge::limits(), &mut Counts::default())?;
-        Edge::retry_pending(self, accept)
-    }
-
-    fn accept_pending_until(&self, until: Hlc) -> Result<u64> {
-        Edge::accept_pending(self, Some(until))
-    }
-
-    fn dismiss_pending(&self, force: bool) -> Result<Dismissal> {
-        Edge::dismiss_pending(self, force)
-    }
 }
 
 impl Edge {
@@ -417,6 +409,21 @@ impl Edge {
             found((bundle.bundle, bytes))?;
         }
         Ok(())
+    }
+
+    /// Like [`Site::export_sealed`]. The bundles come from `site`, and are sealed with the keys of this store.
+    pub(super) fn export_sealed_by(
+        &self,
+        site: &dyn Site,
+        receiver: &str,
+        streams: Option<&[String]>,
+        since: &Clock,
+        found: Found<'_, Vec<u8>>,
+    ) -> Result<()> {
+        let receiver = self.read_keys(|keys| gundb_trust::receiver(keys, receiver))?;
+        site.export(streams, since, &Progress::default(), &mut |(_, bytes)| {
+            found(parcel::seal(self.decide(|keys| gundb_trust::own_keys(keys))?, &receiver, &bytes)?)
+        })
     }
 }
 

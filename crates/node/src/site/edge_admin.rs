@@ -15,20 +15,10 @@ use crate::error::{Error, Kind, Result};
 use crate::site::admin::{
     Admin, Admission, Code, Consumer, Difference, ORDER_STATES, OrderSummary, Preview, Reached, SITE_ADMITTED,
 };
-use crate::site::forgetting::Forgetting;
-use crate::site::trust::Trust;
 use crate::store::Edge;
 use crate::store::reader::Reader;
 
 impl Admin for Edge {
-    fn trust(&self) -> &dyn Trust {
-        self
-    }
-
-    fn forgetting(&self) -> &dyn Forgetting {
-        self
-    }
-
     fn codes(&self) -> Result<Vec<Code>> {
         let admissions = self.admissions()?;
         let code = |Invitation { key, terms, expires_ms, .. }| {

@@ -16,7 +16,7 @@ use gundb_site::read_copies;
 use gundb_trust::Expected;
 
 use crate::error::{Error, Result};
-use crate::site::{Figures, PeerStatus, Site, retention};
+use crate::site::{Figures, PeerStatus, SiteReader, retention};
 use crate::store::Edge;
 use crate::store::reader::Reader;
 
@@ -166,7 +166,7 @@ fn disk(edge: &Edge, now_ms: u64) -> Result<Facts> {
 }
 
 fn pending(edge: &Edge) -> Result<Facts> {
-    let pending = Site::pending(edge)?;
+    let pending = SiteReader::pending(edge)?;
     let count = |kind: &str| pending.iter().filter(|entry| entry.kind == kind).count() as u64;
     let entries = pending.len() as u64;
     Ok(Facts::Pending {

@@ -12,7 +12,7 @@ use crate::site::inspect::{
     Cells, Conflict, Inspect, RowVersion, SEARCH_MAX, Selection, StreamSize, Table, VALUE_CHARS_MAX, ViewState,
     too_long,
 };
-use crate::site::{ReadEvent, Site};
+use crate::site::{ReadEvent, SiteReader};
 use crate::store::Edge;
 use crate::store::reader::Reader;
 use crate::view::range::{RowOrder, RowRange, not_null};

@@ -1,14 +1,11 @@
-//! Orders to forget and acknowledgements, at either kind of site.
+//! The lists of orders to forget, at either kind of site.
 
-use std::time::Duration;
-
-use gundb_core::forget::{Decision, ForgetError, Target};
+use gundb_core::forget::ForgetError;
 use gundb_core::members::{ReceiptLine, restored_ms, state_and_reason};
 use gundb_core::timestamp::Micros;
 use uuid::Uuid;
 
-use crate::error::{Error, Kind, Result};
-use crate::site::admin::{Admin, Admission};
+use crate::error::{Error, Result};
 use crate::site::postgres::connection::{Connection, Record, Value};
 use crate::store::Edge;
 
@@ -18,54 +15,15 @@ pub const ORDER_COLUMNS: [&str; 7] = ["id", "stream", "key", "ordered_by", "site
 /// Columns of [`Forgetting::receipt`], as in `gundb.forget_receipt`.
 pub const RECEIPT_COLUMNS: [&str; 7] = ["site", "state", "events", "destroyed", "reason", "restored", "site_id"];
 
-/// An order that was given.
-#[derive(serde::Serialize, serde::Deserialize)]
-pub struct Ordered {
-    pub id: Uuid,
-    /// Number of its events at this site.
-    pub events: u64,
-    pub warnings: Vec<String>,
-}
-
-/// The functions of the same names in SQL.
+/// Reads about orders to forget.
 pub trait Forgetting {
-    fn forget(&self, stream: &str, target: &Target, keep: &[String]) -> Result<Ordered>;
-    fn decide(&self, id: Uuid, decision: Decision) -> Result<()>;
-    fn restore(&self, id: Uuid) -> Result<u64>;
     /// Returns a row for each order and site.
     fn orders(&self) -> Result<Vec<Vec<Option<String>>>>;
     /// Returns a row for each site about the orders of one call.
     fn receipt(&self, id: Uuid) -> Result<Vec<Vec<Option<String>>>>;
-    fn set_forget_after(&self, time: Duration) -> Result<()>;
-    fn acknowledge(&self) -> Result<()>;
-    /// Returns the warnings.
-    fn retire_site(&self, name: &str) -> Result<Vec<String>>;
 }
 
 impl Forgetting for Edge {
-    fn forget(&self, stream: &str, target: &Target, keep: &[String]) -> Result<Ordered> {
-        let stays = Admission::forbids_sending(&self.admissions()?, self.site(), stream).then(|| {
-            format!("the order stays at this device, which may not send stream \"{stream}\"; give it at the hub too")
-        });
-        let forgotten = Edge::forget(self, stream, target, keep)?;
-        let warnings = forgotten
-            .warnings()
-            .into_iter()
-            .map(|(message, _)| message)
-            .chain(forgotten.notices())
-            .chain(stays)
-            .collect();
-        Ok(Ordered { id: forgotten.id, events: forgotten.events, warnings })
-    }
-
-    fn decide(&self, id: Uuid, decision: Decision) -> Result<()> {
-        self.decide_forgetting(id, decision)
-    }
-
-    fn restore(&self, id: Uuid) -> Result<u64> {
-        self.restore_forgotten(id)
-    }
-
     fn orders(&self) -> Result<Vec<Vec<Option<String>>>> {
         let (log, definitions, mut rows) = (self.log()?, self.shown().definitions, Vec::new());
         let members = log.members()?;
@@ -113,44 +71,9 @@ impl Forgetting for Edge {
         rows.sort();
         Ok(rows)
     }
-
-    fn set_forget_after(&self, time: Duration) -> Result<()> {
-        Edge::set_forget_after(self, time)
-    }
-
-    fn acknowledge(&self) -> Result<()> {
-        Edge::acknowledge(self)
-    }
-
-    fn retire_site(&self, name: &str) -> Result<Vec<String>> {
-        let warnings = self.only_held_by(name)?;
-        Edge::retire_site(self, name).map(|()| warnings)
-    }
 }
 
 impl Forgetting for Connection {
-    fn forget(&self, stream: &str, target: &Target, keep: &[String]) -> Result<Ordered> {
-        let (key, ids) = match target {
-            Target::Key(key) => (Some(key.as_str()), Vec::new()),
-            Target::Ids(ids) => (None, ids.iter().map(Uuid::to_string).collect()),
-        };
-        let values = [Value::Text(stream), Value::Maybe(key), Value::Texts(Some(keep)), Value::Texts(Some(&ids))];
-        let row = self.row("SELECT id::text, events::text FROM gundb.forget($1, $2, $3, $4::uuid[])", &values)?;
-        Ok(Ordered { id: row.parsed(0)?, events: row.parsed(1)?, warnings: self.warnings() })
-    }
-
-    fn decide(&self, id: Uuid, decision: Decision) -> Result<()> {
-        let statement = match decision {
-            Decision::Stop => "SELECT FROM gundb.stop_forgetting($1::uuid)",
-            Decision::Approve => "SELECT FROM gundb.approve_forgetting($1::uuid)",
-        };
-        self.rows(statement, &[Value::Text(&id.to_string())]).map(drop)
-    }
-
-    fn restore(&self, id: Uuid) -> Result<u64> {
-        self.value("SELECT gundb.restore_forgotten($1::uuid)::text", &[Value::Text(&id.to_string())])
-    }
-
     fn orders(&self) -> Result<Vec<Vec<Option<String>>>> {
         let columns = ORDER_COLUMNS.map(|column| format!("{column}::text")).join(", ");
         let statement = format!("SELECT {columns} FROM gundb.forgotten ORDER BY ordered, id, site COLLATE \"C\"");
@@ -169,19 +92,6 @@ impl Forgetting for Connection {
             Ok(vec![text(0)?, text(1)?, text(2)?, moment(3)?, text(4)?, moment(5)?, text(6)?])
         };
         self.rows(statement, &[Value::Text(&id.to_string())])?.iter().map(row).collect()
-    }
-
-    fn set_forget_after(&self, time: Duration) -> Result<()> {
-        Err(Error::new(Kind::Usage, "at a PostgreSQL site the waiting time is a setting of the server")
-            .hint(format!("ALTER SYSTEM SET gundb.forget_after = '{}s'; SELECT pg_reload_conf();", time.as_secs())))
-    }
-
-    fn acknowledge(&self) -> Result<()> {
-        self.run("SELECT gundb.acknowledge()")
-    }
-
-    fn retire_site(&self, name: &str) -> Result<Vec<String>> {
-        self.rows("SELECT FROM gundb.retire_site($1)", &[Value::Text(name)]).map(|_| self.warnings())
     }
 }
 

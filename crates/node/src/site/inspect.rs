@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
 use crate::site::admin::Admin;
-use crate::site::{ReadEvent, Site};
+use crate::site::{ReadEvent, SiteReader};
 use crate::view::range::RowOrder;
 
 /// Maximum characters of a value, or of an event's data, in a list.
@@ -25,7 +25,7 @@ pub const TRANSACTION_EVENTS_MAX: usize = 200;
 pub type Cells = Vec<(String, Option<String>)>;
 
 /// A site that can be looked at. Events come in the form that upcasts give them.
-pub trait Inspect: Site + Admin {
+pub trait Inspect: SiteReader + Admin {
     /// Returns the streams by name.
     fn stream_sizes(&self) -> Result<Vec<StreamSize>>;
     /// Returns the names of the streams that any site has declared, and that do not exist here.

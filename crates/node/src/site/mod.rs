@@ -7,15 +7,17 @@
 //! |---|---|
 //! | [`admin`], `edge_admin` | reads for whoever looks after a site |
 //! | `edge` | an edge store as a site |
+//! | `edge_task` | the owner's writes to an edge store |
 //! | `edge_health` | the facts for its health checks |
-//! | [`forgetting`] | orders to forget, at either kind of site |
+//! | [`forgetting`] | the lists of orders to forget, at either kind of site |
 //! | [`inspect`], `edge_inspect` | reads for people who look around |
 //! | `peer_status` | the state of a peer, of either kind of site |
 //! | [`postgres`] | a database with the extension as a site, over SQL |
-//! | [`retention`] | dropping of old events, at either kind of site |
+//! | `reader` | [`SiteReader`], the reads that both kinds offer |
+//! | [`retention`] | the streams that drop old events, at either kind of site |
 //! | `served` | an edge store that a daemon has, as a site |
-//! | `task` | writes of the owner, as they are sent to that daemon |
-//! | [`trust`] | keys, revocations and sealed bundles, at either kind of site |
+//! | `task` | [`Task`], the writes of the owner |
+//! | [`trust`] | keys and revocations, at either kind of site |
 
 pub mod admin;
 mod edge;
@@ -24,39 +26,35 @@ mod edge_delivery;
 mod edge_health;
 mod edge_inspect;
 mod edge_reports;
+mod edge_task;
 pub mod forgetting;
 pub mod inspect;
 mod listed_peer;
 mod peer_status;
 pub mod postgres;
+mod reader;
 pub mod retention;
 #[cfg(feature = "cli")]
 pub(crate) mod served;
-#[cfg(feature = "cli")]
-pub(crate) mod task;
+mod task;
 pub mod trust;
-
-use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use gundb_core::bundle::Bundle;
 use gundb_core::health::Finding;
-use gundb_core::report::SiteStatus;
-use gundb_core::{Chain, Clock, Dot, Event, Hlc, SiteId, StreamId};
-use gundb_replication::Counts;
+use gundb_core::{Clock, Dot, Event, Hlc, SiteId};
 use uuid::Uuid;
 
 use crate::error::Result;
 use crate::progress::Progress;
-use crate::site::retention::RetainedStream;
-use crate::store::{Appended, Dismissal, New};
-use crate::view::range::RowRange;
-use crate::view::{Change, Definition, Row, View};
+use crate::store::{Appended, New};
+use crate::view::Definition;
 
 #[cfg(feature = "cli")]
 pub(crate) use edge_delivery::NO_PEER_TAKES;
 pub use listed_peer::{ExchangeState, ListedPeer};
 pub use peer_status::PeerStatus;
+pub use reader::SiteReader;
+pub use task::{Ordered, Task};
 
 /// Returns a row of `gundb health --json` and of `/v1/health`.
 pub fn health_row(Finding { check, status, message, what_to_do, problems, .. }: &Finding) -> serde_json::Value {
@@ -66,32 +64,21 @@ pub fn health_row(Finding { check, status, message, what_to_do, problems, .. }: 
 /// Callback for the pieces of a result. An error ends the operation.
 pub type Found<'f, T> = &'f mut dyn FnMut(T) -> Result<()>;
 
-/// A site with its events and views.
+/// A site that takes writes. Apart from [`Site::run_task`] and exports, a daemon offers them to applications too.
 pub trait Site {
+    /// Returns the same site for reading. Reads show what this site has written.
+    fn reader(&self) -> &dyn SiteReader;
+    /// Carries out a write of the owner, and returns its result as JSON. Commands call [`Task::run`] instead.
+    fn run_task(&self, task: Task) -> Result<serde_json::Value>;
     /// Closes the site after finishing all pending work.
     fn close(self: Box<Self>) -> Result<()>;
 
     /// Declares a stream. Returns false if it exists already.
     fn create_stream(&self, name: &str, closed: bool) -> Result<bool>;
-    /// Returns the streams of this site by name.
-    fn streams(&self) -> Result<Vec<StreamRow>>;
-    /// Returns the streams of which this site drops old events or has dropped some, by name.
-    fn retained_streams(&self) -> Result<Vec<RetainedStream>> {
-        Ok(Vec::new())
-    }
-    /// Returns the time before which a view lacks events, in milliseconds since 1970.
-    fn partial_before_ms(&self, view: &str) -> Result<Option<u64>>;
-    fn stream_name(&self, stream: StreamId) -> Result<Option<String>>;
-    /// Returns all known sites, including this one.
-    fn sites(&self) -> Result<Vec<KnownSite>>;
-    /// Returns the name of a site, or its uuid if it has none.
-    fn site_name(&self, site: SiteId) -> Result<String>;
     /// Defines an event type or a new version of it. Returns the version.
     fn define_event(&self, stream: &str, kind: &str, schema: Option<&str>) -> Result<u32>;
     /// Defines the upcast to a version of an event type.
     fn define_upcast(&self, stream: &str, kind: &str, version: i32, mapping: &str) -> Result<()>;
-    /// Returns the event types of a stream by name.
-    fn event_types(&self, stream: &str) -> Result<Vec<EventType>>;
 
     /// Appends events to one stream as one transaction, all or none. Every event covered by `depends_on` must be held
     /// here.
@@ -106,12 +93,6 @@ pub trait Site {
     fn check_append(&self, _stream: &str) -> Result<()> {
         Ok(())
     }
-    /// Returns warnings about events that were just appended, such as views that do not show them.
-    fn warnings(&self, appended: &[Appended]) -> Result<Vec<String>>;
-    /// Reads a page of a stream's events beyond a clock: at most `events_max`, but at least one transaction.
-    fn read(&self, stream: &str, page: &Page, events_max: usize, found: Found<'_, ReadEvent>) -> Result<Next>;
-    /// Waits until the stream may have new events since the last read.
-    fn await_news(&self, stream: &str) -> Result<()>;
     /// Passes on the next events for a consumer, which is created if it does not exist. Its position stays until
     /// [`Site::consumed`]. If `types` names any, other events are left out, except orders to forget.
     fn consume(
@@ -124,24 +105,7 @@ pub trait Site {
     ) -> Result<Next>;
     /// Moves a consumer's position after its last events were processed.
     fn consumed(&self, consumer: &str, stream: &str, next: &Next) -> Result<()>;
-    /// Returns the id of a stored event.
-    fn id_of(&self, dot: &Dot) -> Result<Uuid>;
-    /// Returns the data of the first event of each id that is held, without upcasts.
-    fn stored_data(&self, stream: &str, ids: &[Uuid]) -> Result<BTreeMap<Uuid, String>>;
     fn revert(&self, stream: &str, ids: &[Uuid]) -> Result<Vec<Reverted>>;
-    /// Returns those of the ids whose events are reverted now.
-    fn reverted(&self, stream: &str, ids: &[Uuid]) -> Result<std::collections::BTreeSet<Uuid>> {
-        let mut reverted = std::collections::BTreeSet::new();
-        // Each event with the last of its reverts that was found.
-        let mut chains: Vec<(Uuid, Uuid)> = ids.iter().map(|id| (*id, *id)).collect();
-        while !chains.is_empty() {
-            chains.iter_mut().for_each(|(_, last)| *last = gundb_core::fold::revert_id(last));
-            let held = self.stored_data(stream, &chains.iter().map(|(_, last)| *last).collect::<Vec<_>>())?;
-            chains.retain(|(_, last)| held.contains_key(last));
-            reverted = &reverted ^ &chains.iter().map(|(id, _)| *id).collect();
-        }
-        Ok(reverted)
-    }
 
     /// Creates a view. Returns false if it exists already.
     fn create_view(&self, name: &str, definition: Definition, progress: &Progress) -> Result<bool>;
@@ -150,32 +114,11 @@ pub trait Site {
     fn define_view(&self, name: &str, version: i32, definition: Definition) -> Result<bool>;
     /// Drops a shared view at all sites.
     fn withdraw_view(&self, name: &str) -> Result<()>;
-    /// Returns a warning if other sites ignore how this edge node has defined or withdrawn a shared view.
-    fn unshared_warning(&self, _name: &str) -> Result<Option<String>> {
-        Ok(None)
-    }
     /// Creates a view whose rows are computed by an SQL function. Returns false if it exists already.
     fn create_reducer_view(&self, name: &str, stream: &str, reducer: &str, key: &str) -> Result<bool>;
-    /// Returns the views by name.
-    fn views(&self) -> Result<Vec<(String, Definition)>>;
-    fn view(&self, name: &str) -> Result<Arc<View>>;
-    /// Passes on the selected rows of a view, now or as of a clock. If more follow the limit, passes on one of them.
-    fn view_rows(&self, name: &str, range: &RowRange, at: Option<&Clock>, found: Found<'_, Row>) -> Result<()>;
-    /// Returns all changes of a key's row in total order.
-    fn view_history(&self, name: &str, key: &str) -> Result<Vec<Change>>;
-    /// Returns the keys whose row differs from the fold of their events, with the problem.
-    fn check_view(&self, name: &str) -> Result<Vec<(String, String)>>;
-    /// Compares all views, and at a PostgreSQL site all tracked tables, with their events and with other sites.
-    fn self_check(&self) -> Result<Vec<Walked>>;
     /// Rebuilds a view from all its events. Returns the number of rows.
     fn rebuild_view(&self, name: &str, progress: &Progress) -> Result<u64>;
     fn drop_view(&self, name: &str) -> Result<()>;
-    /// Returns a hash of a view's rows.
-    fn view_digest(&self, name: &str) -> Result<[u8; 16]>;
-    /// Returns the events that a view cannot fold, with the reasons.
-    fn view_left_out(&self, name: &str) -> Result<Vec<(Dot, String)>>;
-    /// Returns warnings about the paths that a view reads, right after the view, a type or an upcast was defined.
-    fn path_warnings(&self, name: &str) -> Vec<String>;
 
     /// Exports the events beyond a clock, of some streams or of all, as encoded bundles.
     fn export(
@@ -185,41 +128,14 @@ pub trait Site {
         progress: &Progress,
         found: Found<'_, (Bundle, Vec<u8>)>,
     ) -> Result<()>;
-    /// Imports a bundle with events of any site.
-    fn import(&self, bundle: &[u8]) -> Result<Counts>;
-
-    /// Returns the time of the site's wall clock, in milliseconds since 1970.
-    fn now_ms(&self) -> Result<u64>;
-    /// Runs the health checks. An edge store does not know its peers, so the caller passes them.
-    fn health(&self, peers: &[PeerStatus]) -> Result<Vec<Finding>>;
-    /// Returns the state of all sites. `peers` is as for `health`.
-    fn site_states(&self, _peers: &[PeerStatus]) -> Result<Vec<SiteStatus>> {
-        Ok(Vec::new())
-    }
-    /// Returns statistics about the site.
-    fn figures(&self) -> Result<Figures>;
-    /// Returns the clock of all events held.
-    fn clock(&self) -> Result<Clock>;
-    /// Returns the clock that the site had at a time, in milliseconds since 1970.
-    fn clock_at(&self, millis: u64) -> Result<Clock>;
-    /// Returns the clock of a stream's events whose stamps are less than this one.
-    fn clock_before(&self, stream: &str, stamp: Hlc) -> Result<Clock>;
-    /// Returns the chains of events, and None for events that are not held.
-    fn chains(&self, dots: &[Dot]) -> Result<Vec<Option<Chain>>>;
-    /// Returns a hash of all events held, or of those of one stream.
-    fn digest(&self, stream: Option<&str>) -> Result<[u8; 16]>;
-    /// Recomputes all chains. Returns the mismatches.
-    fn verify(&self, progress: &Progress) -> Result<Vec<String>>;
-    /// Returns everything that waits or was refused.
-    fn pending(&self) -> Result<Vec<Pending>>;
-    /// Tries waiting transactions again. With `accept`, also applies those that wait for their time if none is more
-    /// than a day ahead. Returns the number applied.
-    fn retry_pending(&self, accept: bool) -> Result<u64>;
-    /// Applies transactions that wait for their time, with stamps up to this one. Returns the number applied.
-    fn accept_pending_until(&self, until: Hlc) -> Result<u64>;
-    /// Dismisses the transactions that wait for their time and whose events have arrived again with new stamps. With
-    /// `force`, dismisses all that wait for their time.
-    fn dismiss_pending(&self, force: bool) -> Result<Dismissal>;
+    /// Like [`Site::export`], with each bundle sealed for a site.
+    fn export_sealed(
+        &self,
+        receiver: &str,
+        streams: Option<&[String]>,
+        since: &Clock,
+        found: Found<'_, Vec<u8>>,
+    ) -> Result<()>;
 }
 
 /// An event as readers see it.

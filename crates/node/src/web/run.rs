@@ -4,17 +4,14 @@
 
 use std::path::Path;
 
-use gundb_core::forget::Target;
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
 use crate::peers::invite::{expect, invite};
 use crate::peers::{config, nudge, peer};
 use crate::progress::Progress;
-use crate::site::Site;
-use crate::site::forgetting::Forgetting;
 use crate::site::postgres::connection::{Connection, Limits};
-use crate::site::trust::Trust;
+use crate::site::{Ordered, Site, Task, Walked};
 use crate::store::Edge;
 use crate::web::source::Source;
 use crate::web::statement::Statement;
@@ -97,7 +94,7 @@ fn at_edge(statement: &Statement, edge: &Edge, directory: &Path, configuration: 
         Statement::Pause { peer, is_paused } => peer::pause(configuration, peer, *is_paused)?,
         Statement::Expect { site, within } => expect(directory, configuration, || edge.invitations(), site, *within)?,
         Statement::Retry | Statement::Accept => {
-            number = Some(Site::retry_pending(edge, matches!(statement, Statement::Accept))?);
+            number = Some(Task::RetryPending { accept: matches!(statement, Statement::Accept) }.run(edge)?);
         }
         Statement::Declare(stream) => drop(edge.create_stream(stream, false)?),
         Statement::Revert { stream, id } => drop(edge.revert(stream, &[*id])?),
@@ -105,28 +102,32 @@ fn at_edge(statement: &Statement, edge: &Edge, directory: &Path, configuration: 
         Statement::Update { .. } | Statement::Close { .. } | Statement::Unpark { .. } | Statement::RevertAll(_) => {
             return Err(Error::new(Kind::Invalid, "an edge node has no tracked tables, and parks no events"));
         }
-        Statement::SelfCheck => number = Some(Site::self_check(edge)?.len() as u64),
+        Statement::SelfCheck => number = Some(Task::SelfCheck.run::<Vec<Walked>>(edge)?.len() as u64),
         Statement::Mend { table, .. } => number = Some(Site::rebuild_view(edge, table, &Progress::default())?),
         Statement::Forget { key, streams, keep } => {
-            let (target, keep) = (Target::of(Some(key), Vec::new())?, keep.values().next());
-            let ordered = Forgetting::forget(edge, &streams.concat(), &target, keep.map_or(&[], Vec::as_slice))?;
-            (outcome.order, outcome.notes) = (Some(ordered.id), ordered.warnings);
+            let keep = keep.values().next().cloned().unwrap_or_default();
+            let task = Task::Forget { stream: streams.concat(), key: Some(key.clone()), ids: Vec::new(), keep };
+            let ordered: Ordered = task.run(edge)?;
+            outcome.order = Some(ordered.id);
+            outcome.notes = ordered.warnings;
         }
         Statement::Decide(id, decision) => edge.decide_forgetting(*id, *decision)?,
         Statement::Restore(id) => number = Some(edge.restore_forgotten(*id)?),
         Statement::Invite(options, replaced) => {
             outcome.code = Some(invite(edge, configuration, options)?);
             if let Some(site) = replaced {
-                outcome.notes = edge.revoke_site(site, false)?;
+                outcome.notes = Task::RevokeSite { name: site.clone(), undo: false }.run(edge)?;
             }
             let remarks = crate::peers::invite::remarks(edge, options)?.into_iter();
             outcome.notes.extend(remarks.map(|(Remark::Notice(text) | Remark::Warning(text, _))| text));
         }
-        Statement::Revoke { site, undo } => outcome.notes = edge.revoke_site(site, *undo)?,
+        Statement::Revoke { site, undo } => {
+            outcome.notes = Task::RevokeSite { name: site.clone(), undo: *undo }.run(edge)?
+        }
         Statement::Scope { name, scope, withdraw } => {
             outcome.notes = crate::peers::scopes::grant(edge, configuration, name, scope, *withdraw)?;
         }
-        Statement::Retire(site) => outcome.notes = Forgetting::retire_site(edge, site)?,
+        Statement::Retire(site) => outcome.notes = Task::RetireSite { name: site.clone() }.run(edge)?,
     }
     outcome.notes.extend(number.and_then(|number| counted(statement, number)));
     Ok(outcome)

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use gundb_core::apply::Verdict;
 use gundb_core::bundle::{WireLimits, credentials_of, decode_hello, encode_hello, with_credentials};
 use gundb_core::{Clock, StreamId};
+use gundb_node::site::Task;
 use gundb_node::site::trust::Trust;
 use gundb_node::{Edge, New, Options};
 use gundb_replication::replication_set::{Page, Query};
@@ -140,7 +141,7 @@ fn sites_speak_tls_after_two_calls_and_later_sessions_hide_their_names() {
 fn replayed_hello_has_no_effect_and_learns_nothing() {
     let (_home, [trawler, harbour, stranger]) = sites();
     let recorded = [(); 2].map(|()| meet(&trawler, &harbour).unwrap());
-    harbour.revoke_site("trawler", false).unwrap();
+    Task::RevokeSite { name: "trawler".to_owned(), undo: false }.run::<Vec<String>>(&harbour).unwrap();
     for (hellos, site) in recorded.iter().flat_map(|hellos| [(hellos, &harbour), (hellos, &stranger)]) {
         let mut server = server();
         assert!(tls::begins_handshake(&server.hello(site, &hellos[0], now_ms()).unwrap()));

@@ -8,7 +8,7 @@ use gundb_core::{Hlc, Json, Limits, Schema, SiteId};
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Reason, Result};
-use crate::site::{EventType, Site};
+use crate::site::{EventType, Site, SiteReader};
 use crate::store::New;
 use crate::store::transaction::now_ms;
 use crate::view::View;
@@ -35,17 +35,17 @@ pub struct DryRun {
 
 impl DryRun {
     pub fn new(site: &dyn Site, stream: &str) -> Result<DryRun> {
-        let types = site.event_types(stream)?;
+        let types = site.reader().event_types(stream)?;
         site.check_append(stream)?;
         let compiled = |kind: &EventType| Some((kind.name.clone(), Schema::compile(kind.schema.as_deref()?).ok()?));
         let mut readers = Vec::new();
-        for (name, _) in site.views()?.iter().filter(|(_, definition)| definition.stream == stream) {
+        for (name, _) in site.reader().views()?.iter().filter(|(_, definition)| definition.stream == stream) {
             let (left_out, first_reason, misspellings) = Default::default();
-            readers.push(Reader { view: site.view(name)?, left_out, first_reason, misspellings });
+            readers.push(Reader { view: site.reader().view(name)?, left_out, first_reason, misspellings });
         }
         Ok(DryRun {
             stream: stream.to_owned(),
-            is_closed: site.streams()?.iter().any(|row| row.name == stream && row.closed),
+            is_closed: site.reader().streams()?.iter().any(|row| row.name == stream && row.closed),
             schemas: types.iter().filter_map(compiled).collect(),
             types,
             readers,
@@ -55,7 +55,7 @@ impl DryRun {
     }
 
     /// Returns the ids of the events that would be duplicates. An error has the position of its event.
-    pub fn check(&mut self, site: &dyn Site, events: &[New]) -> Result<Vec<Uuid>> {
+    pub fn check(&mut self, site: &dyn SiteReader, events: &[New]) -> Result<Vec<Uuid>> {
         let ids = Vec::from_iter(BTreeSet::from_iter(events.iter().filter_map(|event| event.id)));
         let stored = match site.stored_data(&self.stream, &ids) {
             Err(error) if error.concerns_a_part() => {

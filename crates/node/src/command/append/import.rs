@@ -238,7 +238,7 @@ impl<'a> Appending<'a> {
         let stored = if ids.is_empty() {
             Default::default()
         } else {
-            if_readable(self.site.stored_data(&self.import.stream, &wanted))?
+            if_readable(self.site.reader().stored_data(&self.import.stream, &wanted))?
         };
         if let Some((line, _)) = ids.iter().find(|(_, id)| stored.contains_key(id)) {
             let message = format!(
@@ -250,16 +250,16 @@ impl<'a> Appending<'a> {
     }
 
     fn count_reverted(&mut self, duplicates: &[Uuid]) -> Result<()> {
-        self.reverted += if_readable(self.site.reverted(&self.import.stream, duplicates))?.len() as u64;
+        self.reverted += if_readable(self.site.reader().reverted(&self.import.stream, duplicates))?.len() as u64;
         Ok(())
     }
 
     fn rehearse(&mut self, dry_run: &mut DryRun, batch: Vec<(u64, New)>) -> Result<()> {
         let (lines, mut events): (Vec<u64>, Vec<New>) = batch.into_iter().unzip();
         if self.import.has_times {
-            utc_times::adopt_stored(self.site, &mut events)?;
+            utc_times::adopt_stored(self.site.reader(), &mut events)?;
         }
-        let duplicates = dry_run.check(self.site, &events).map_err(|why| self.refused(why, &lines))?;
+        let duplicates = dry_run.check(self.site.reader(), &events).map_err(|why| self.refused(why, &lines))?;
         self.duplicates += duplicates.len() as u64;
         self.appended += (events.len() - duplicates.len()) as u64;
         self.count_reverted(&duplicates)
@@ -274,7 +274,7 @@ impl<'a> Appending<'a> {
             self.warn(context, &[])?;
         } else {
             if self.import.has_times {
-                utc_times::adopt_stored(self.site, &mut events)?;
+                utc_times::adopt_stored(self.site.reader(), &mut events)?;
             }
             let appended = self.site.append(events, self.import.depends_on.clone());
             let appended = appended.map_err(|why| self.refused(why, &lines))?;
@@ -302,7 +302,7 @@ impl<'a> Appending<'a> {
 
     /// Prints the site's warnings about a batch, the same one only once.
     fn warn(&mut self, context: &Context, appended: &[Appended]) -> Result<()> {
-        for warning in self.site.warnings(appended)? {
+        for warning in self.site.reader().warnings(appended)? {
             if self.warnings.len() == WARNINGS_MAX || self.warnings.contains(&warning) {
                 self.has_more_warnings |= !warning.starts_with(NO_PEER_TAKES);
             } else {

@@ -145,7 +145,7 @@ impl Append {
         let site = context.site()?;
         if let Some(file) = self.lines.clone().or_else(|| self.csv.clone()) {
             // Report a wrong stream name before reading a long file.
-            site.event_types(&self.stream)?;
+            site.reader().event_types(&self.stream)?;
             context.watched("appending", Counted::Bytes, |context, progress| {
                 let is_file = std::fs::metadata(&file).is_ok_and(|file| file.is_file());
                 let import = self.import(context);
@@ -167,7 +167,7 @@ impl Append {
             expected_version: self.expected_version,
         };
         let appended = site.append(vec![event], self.depends_on)?;
-        site.warnings(&appended)?.iter().for_each(|warning| context.warn(warning));
+        site.reader().warnings(&appended)?.iter().for_each(|warning| context.warn(warning));
         appended.iter().try_for_each(|one| context.out.tell(layout(one), one.dot))?;
         context.out.flush()?;
         warn_if_ahead(context, appended.iter().map(|one| one.hlc).max().unwrap_or(Hlc::MIN));

@@ -5,11 +5,11 @@ use gundb_core::timestamp::Micros;
 use gundb_core::{Json, Limits};
 
 use crate::error::Result;
-use crate::site::Site;
+use crate::site::SiteReader;
 use crate::store::New;
 
 /// Gives each event the data that is stored under its id, if that differs only by having its times in UTC.
-pub fn adopt_stored(site: &dyn Site, events: &mut [New]) -> Result<()> {
+pub fn adopt_stored(site: &dyn SiteReader, events: &mut [New]) -> Result<()> {
     let ids: Vec<_> = events.iter().filter_map(|event| event.id).collect();
     let Some(first) = events.first().filter(|_| !ids.is_empty()) else { return Ok(()) };
     let stored = match site.stored_data(&first.stream, &ids) {

@@ -3,7 +3,7 @@
 use crate::error::{Error, Kind};
 use crate::peers::application::caller::Caller;
 use crate::peers::application::messages::refusal;
-use crate::site::Site;
+use crate::site::SiteReader;
 use crate::store::Edge;
 use crate::view::{self, Definition};
 use gundb_core::view::undefined_types;

@@ -11,13 +11,11 @@ use crate::site::admin::{
     SITE_ADMITTED, Sharing, TableState,
 };
 use crate::site::admin::{SchemaState, ScopeState};
-use crate::site::forgetting::Forgetting;
 use crate::site::inspect::VALUE_CHARS_MAX;
 use crate::site::postgres::Database;
 use crate::site::postgres::connection::{Record, Value, rubbish};
 use crate::site::postgres::consumers::ParkedEvent;
 use crate::site::postgres::figures::millis;
-use crate::site::trust::Trust;
 use gundb_core::tracked::options::TableOptions;
 use serde::de::DeserializeOwned;
 
@@ -62,14 +60,6 @@ impl Database {
 }
 
 impl Admin for Database {
-    fn trust(&self) -> &dyn Trust {
-        &self.connection
-    }
-
-    fn forgetting(&self) -> &dyn Forgetting {
-        &self.connection
-    }
-
     fn codes(&self) -> Result<Vec<Code>> {
         let expires = millis("expires");
         let statement =

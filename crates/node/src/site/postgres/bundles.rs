@@ -28,6 +28,19 @@ pub fn export(
     })
 }
 
+pub fn export_sealed(
+    connection: &Connection,
+    receiver: &str,
+    streams: Option<&[String]>,
+    since: &Clock,
+    found: Found<'_, Vec<u8>>,
+) -> Result<()> {
+    let since = since.to_string();
+    let values = [Value::Text(receiver), Value::Texts(streams), Value::Text(&since)];
+    let statement = "SELECT gundb.export_sealed_bundle($1, $2, $3::gundb.clock)";
+    connection.each(statement, &values, |row| found(row.bytes(0)?.to_vec()))
+}
+
 /// Imports a bundle, which must be sealed if its sender is given.
 pub fn import(connection: &Connection, bundle: &[u8], sender: Option<&str>) -> Result<Counts> {
     // Report a malformed bundle as damaged, which the database's error would not.

@@ -15,6 +15,7 @@
 //! | `rights` | the right that a role lacks |
 //! | `values` | column values, parsed from PostgreSQL's JSON |
 //! | `bundles` | export and import of bundles |
+//! | [`task`] | the owner's writes as SQL |
 //! | `figures` | statistics, pending events, damage |
 //! | `inspect` | reads for people who look around |
 //! | `admin` | reads for whoever looks after the site |
@@ -22,7 +23,7 @@
 //! | [`init`] | turns a database into a site |
 
 mod admin;
-pub(super) mod bundles;
+mod bundles;
 pub mod connection;
 pub mod consumers;
 #[cfg(feature = "cli")]
@@ -36,8 +37,9 @@ pub mod left_out;
 mod peers;
 mod range;
 mod rights;
+pub mod task;
 mod values;
-pub(super) mod views;
+mod views;
 
 use std::cell::{Cell, OnceCell};
 use std::collections::{BTreeMap, HashMap};
@@ -47,16 +49,18 @@ use gundb_core::bundle::Bundle;
 use gundb_core::health::Finding;
 use gundb_core::report::SiteStatus;
 use gundb_core::{Chain, Clock, Dot, Hlc, SiteId, StreamId};
-use gundb_replication::Counts;
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
 use crate::progress::Progress;
-use crate::site::retention::{RetainedStream, Retention};
+use crate::site::forgetting::Forgetting;
+use crate::site::retention::{self, RetainedStream};
+use crate::site::trust::Trust;
 use crate::site::{
-    EventType, Figures, Found, KnownSite, Next, Page, PeerStatus, Pending, ReadEvent, Reverted, Site, StreamRow, Walked,
+    EventType, Figures, Found, KnownSite, Next, Page, PeerStatus, Pending, ReadEvent, Reverted, Site, SiteReader,
+    StreamRow, Task,
 };
-use crate::store::{Appended, Dismissal, New, Restamped};
+use crate::store::{Appended, New, Restamped};
 use crate::view::range::RowRange;
 use crate::view::{Change, Definition, Row, View};
 use connection::{Connection, Limits, Record, Value};
@@ -73,6 +77,11 @@ impl Database {
     /// Connects to a database, which must have the extension.
     pub fn open(url: &str) -> Result<Database> {
         Database::open_as(url, None)
+    }
+
+    /// Connects without looking for the extension. If it is missing, the server refuses the first statement.
+    pub fn open_unchecked(url: &str) -> Result<Database> {
+        Connection::dial(url, None).map(Database::of)
     }
 
     /// Connects for reading only, as the URL's role or as another one. No query takes longer than 5 s, or
@@ -119,6 +128,14 @@ impl Database {
 }
 
 impl Site for Database {
+    fn reader(&self) -> &dyn SiteReader {
+        self
+    }
+
+    fn run_task(&self, task: Task) -> Result<serde_json::Value> {
+        task::run(&self.connection, task)
+    }
+
     fn close(self: Box<Self>) -> Result<()> {
         self.connection.close();
         Ok(())
@@ -128,40 +145,12 @@ impl Site for Database {
         events::create_stream(&self.connection, name, closed)
     }
 
-    fn streams(&self) -> Result<Vec<StreamRow>> {
-        events::streams(&self.connection)
-    }
-
-    fn partial_before_ms(&self, view: &str) -> Result<Option<u64>> {
-        views::Known::find(&self.connection, view)?.partial_before_ms(&self.connection)
-    }
-
-    fn retained_streams(&self) -> Result<Vec<RetainedStream>> {
-        self.connection.retention()
-    }
-
-    fn stream_name(&self, stream: StreamId) -> Result<Option<String>> {
-        events::stream_name(&self.connection, stream)
-    }
-
-    fn sites(&self) -> Result<Vec<KnownSite>> {
-        figures::sites(&self.connection)
-    }
-
-    fn site_name(&self, site: SiteId) -> Result<String> {
-        Ok(self.site_names()?.get(&site).cloned().unwrap_or_else(|| site.to_string()))
-    }
-
     fn define_upcast(&self, stream: &str, kind: &str, version: i32, mapping: &str) -> Result<()> {
         events::define_upcast(&self.connection, stream, kind, version, mapping)
     }
 
     fn define_event(&self, stream: &str, kind: &str, schema: Option<&str>) -> Result<u32> {
         events::define_event(&self.connection, stream, kind, schema)
-    }
-
-    fn event_types(&self, stream: &str) -> Result<Vec<EventType>> {
-        events::event_types(&self.connection, stream)
     }
 
     fn append(&self, events: Vec<New>, depends_on: Option<Clock>) -> Result<Vec<Appended>> {
@@ -189,24 +178,6 @@ impl Site for Database {
         Ok(is_inserted)
     }
 
-    fn warnings(&self, _: &[Appended]) -> Result<Vec<String>> {
-        Ok(self.connection.warnings())
-    }
-
-    fn read(&self, stream: &str, page: &Page, events_max: usize, found: Found<'_, ReadEvent>) -> Result<Next> {
-        // Load the names first: the callback needs them, and the connection is busy until it has returned all rows.
-        self.site_names()?;
-        events::read(&self.connection, stream, page, events_max, found)
-    }
-
-    fn await_news(&self, stream: &str) -> Result<()> {
-        if self.listens.replace(true) {
-            return self.connection.await_news();
-        }
-        // Return at once after the first LISTEN, so that earlier events are read before waiting.
-        events::listen(&self.connection, stream)
-    }
-
     fn consume(
         &self,
         consumer: &str,
@@ -222,14 +193,6 @@ impl Site for Database {
     fn consumed(&self, _consumer: &str, _stream: &str, _next: &Next) -> Result<()> {
         // The position moves in the transaction that returned the events.
         self.connection.commit()
-    }
-
-    fn id_of(&self, dot: &Dot) -> Result<Uuid> {
-        figures::id_of(&self.connection, dot)
-    }
-
-    fn stored_data(&self, stream: &str, ids: &[Uuid]) -> Result<BTreeMap<Uuid, String>> {
-        events::stored_data(&self.connection, stream, ids)
     }
 
     fn revert(&self, stream: &str, ids: &[Uuid]) -> Result<Vec<Reverted>> {
@@ -252,6 +215,98 @@ impl Site for Database {
         views::create_reduced(&self.connection, name, stream, reducer, key)
     }
 
+    fn rebuild_view(&self, name: &str, _progress: &Progress) -> Result<u64> {
+        views::Known::find(&self.connection, name)?.rebuild(&self.connection)
+    }
+
+    fn drop_view(&self, name: &str) -> Result<()> {
+        views::Known::find(&self.connection, name)?.drop(&self.connection)
+    }
+
+    fn export(
+        &self,
+        streams: Option<&[String]>,
+        since: &Clock,
+        _progress: &Progress,
+        found: Found<'_, (Bundle, Vec<u8>)>,
+    ) -> Result<()> {
+        bundles::export(&self.connection, streams, since, found)
+    }
+
+    fn export_sealed(
+        &self,
+        receiver: &str,
+        streams: Option<&[String]>,
+        since: &Clock,
+        found: Found<'_, Vec<u8>>,
+    ) -> Result<()> {
+        bundles::export_sealed(&self.connection, receiver, streams, since, found)
+    }
+}
+
+impl SiteReader for Database {
+    fn trust(&self) -> &dyn Trust {
+        &self.connection
+    }
+
+    fn forgetting(&self) -> &dyn Forgetting {
+        &self.connection
+    }
+
+    fn streams(&self) -> Result<Vec<StreamRow>> {
+        events::streams(&self.connection)
+    }
+
+    fn partial_before_ms(&self, view: &str) -> Result<Option<u64>> {
+        views::Known::find(&self.connection, view)?.partial_before_ms(&self.connection)
+    }
+
+    fn retained_streams(&self) -> Result<Vec<RetainedStream>> {
+        retention::at_database(&self.connection)
+    }
+
+    fn stream_name(&self, stream: StreamId) -> Result<Option<String>> {
+        events::stream_name(&self.connection, stream)
+    }
+
+    fn sites(&self) -> Result<Vec<KnownSite>> {
+        figures::sites(&self.connection)
+    }
+
+    fn site_name(&self, site: SiteId) -> Result<String> {
+        Ok(self.site_names()?.get(&site).cloned().unwrap_or_else(|| site.to_string()))
+    }
+
+    fn event_types(&self, stream: &str) -> Result<Vec<EventType>> {
+        events::event_types(&self.connection, stream)
+    }
+
+    fn warnings(&self, _: &[Appended]) -> Result<Vec<String>> {
+        Ok(self.connection.warnings())
+    }
+
+    fn read(&self, stream: &str, page: &Page, events_max: usize, found: Found<'_, ReadEvent>) -> Result<Next> {
+        // Load the names first: the callback needs them, and the connection is busy until it has returned all rows.
+        self.site_names()?;
+        events::read(&self.connection, stream, page, events_max, found)
+    }
+
+    fn await_news(&self, stream: &str) -> Result<()> {
+        if self.listens.replace(true) {
+            return self.connection.await_news();
+        }
+        // Return at once after the first LISTEN, so that earlier events are read before waiting.
+        events::listen(&self.connection, stream)
+    }
+
+    fn id_of(&self, dot: &Dot) -> Result<Uuid> {
+        figures::id_of(&self.connection, dot)
+    }
+
+    fn stored_data(&self, stream: &str, ids: &[Uuid]) -> Result<BTreeMap<Uuid, String>> {
+        events::stored_data(&self.connection, stream, ids)
+    }
+
     fn views(&self) -> Result<Vec<(String, Definition)>> {
         views::all(&self.connection)
     }
@@ -268,23 +323,8 @@ impl Site for Database {
         views::Known::find(&self.connection, name)?.history(&self.connection, key)
     }
 
-    fn self_check(&self) -> Result<Vec<Walked>> {
-        let statement =
-            "SELECT (to_jsonb(c) || jsonb_build_object('name', c.relation))::text FROM gundb.self_check() c";
-        let walked = |json| serde_json::from_str(json).map_err(|_| connection::rubbish("a result is not an object"));
-        self.connection.rows(statement, &[])?.iter().map(|row| walked(row.text(0)?)).collect()
-    }
-
     fn check_view(&self, name: &str) -> Result<Vec<(String, String)>> {
         views::Known::find(&self.connection, name)?.check(&self.connection)
-    }
-
-    fn rebuild_view(&self, name: &str, _progress: &Progress) -> Result<u64> {
-        views::Known::find(&self.connection, name)?.rebuild(&self.connection)
-    }
-
-    fn drop_view(&self, name: &str) -> Result<()> {
-        views::Known::find(&self.connection, name)?.drop(&self.connection)
     }
 
     fn view_digest(&self, name: &str) -> Result<[u8; 16]> {
@@ -301,20 +341,6 @@ impl Site for Database {
 
     fn view_left_out(&self, name: &str) -> Result<Vec<(Dot, String)>> {
         views::Known::find(&self.connection, name)?.left_out(&self.connection)
-    }
-
-    fn export(
-        &self,
-        streams: Option<&[String]>,
-        since: &Clock,
-        _progress: &Progress,
-        found: Found<'_, (Bundle, Vec<u8>)>,
-    ) -> Result<()> {
-        bundles::export(&self.connection, streams, since, found)
-    }
-
-    fn import(&self, bundle: &[u8]) -> Result<Counts> {
-        bundles::import(&self.connection, bundle, None)
     }
 
     fn now_ms(&self) -> Result<u64> {
@@ -359,17 +385,5 @@ impl Site for Database {
 
     fn pending(&self) -> Result<Vec<Pending>> {
         figures::pending(&self.connection)
-    }
-
-    fn retry_pending(&self, accept: bool) -> Result<u64> {
-        figures::retry_pending(&self.connection, accept)
-    }
-
-    fn accept_pending_until(&self, until: Hlc) -> Result<u64> {
-        figures::accept_pending_until(&self.connection, until)
-    }
-
-    fn dismiss_pending(&self, force: bool) -> Result<Dismissal> {
-        figures::dismiss_pending(&self.connection, force)
     }
 }

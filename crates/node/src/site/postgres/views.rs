@@ -8,7 +8,7 @@ use crate::site::Found;
 use crate::site::postgres::connection::{Connection, Record, Value, quoted};
 use crate::site::postgres::range::clauses;
 use crate::site::postgres::values;
-use crate::site::retention::Retention;
+use crate::site::retention;
 use crate::store::KeptChange;
 use crate::view::range::RowRange;
 use crate::view::{Change, Definition, Row, View, key_values, shown};
@@ -250,7 +250,8 @@ impl Known {
     pub fn partial_before_ms(&self, connection: &Connection) -> Result<Option<u64>> {
         if connection.value("SELECT (pg_catalog.to_regproc('gundb.partial_before') IS NULL)::text", &[])? {
             let stream = &self.view.definition.stream;
-            return Ok(connection.retention()?.iter().find(|one| one.stream == *stream).and_then(|one| one.since_ms));
+            let retained = retention::at_database(connection)?;
+            return Ok(retained.iter().find(|one| one.stream == *stream).and_then(|one| one.since_ms));
         }
         let statement = "SELECT (pg_catalog.date_part('epoch', gundb.partial_before($1::oid)) * 1000)::bigint::text";
         connection.row(statement, &[Value::Text(&self.relation)])?.number(0)

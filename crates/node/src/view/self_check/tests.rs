@@ -8,7 +8,7 @@ use gundb_transport::url::PeerUrl;
 use super::*;
 use crate::peers::config::Config;
 use crate::peers::courier_sync::CourierSync;
-use crate::site::Site;
+use crate::site::SiteReader;
 use crate::store::tables::keyed_bytes;
 use crate::{New, Options};
 
@@ -57,7 +57,7 @@ fn damage(edge: &Edge) {
 }
 
 fn status(edge: &Edge) -> Status {
-    Site::health(edge, &[]).unwrap().into_iter().find(|finding| finding.check == "self_check").unwrap().status
+    SiteReader::health(edge, &[]).unwrap().into_iter().find(|finding| finding.check == "self_check").unwrap().status
 }
 
 #[test]
