@@ -21,7 +21,7 @@ use crate::tracking::table::part;
 use crate::types::stream_name;
 use crate::view::left_out::warn_of_unlisted;
 use crate::view::table::ViewTable;
-use crate::{monitoring, settings, sql_function};
+use crate::{monitoring, projection, settings, sql_function};
 use gundb_core::limits::TYPE_BYTES_MAX;
 use gundb_core::schema::Schema;
 use gundb_core::sync::filter::{SCHEMA_STREAM, SYSTEM_STREAM};
@@ -136,7 +136,7 @@ sql_function! {
         catalog::refuse_if_viewed(name)?;
         let switched = scopes::gain::old_stream::before_drop(name)?;
         crate::retention::refuse_if_relied_on(name)?;
-        scopes::leave::before(name, table, members::acknowledged_by)?;
+        leave_scope(name, table)?;
         as_table_owner(table, || {
             catalog::lock_table(table)?;
             // Prevents dots of the dropped stream from being issued again, if a stream of the same name is declared
@@ -159,7 +159,7 @@ sql_function! {
         catalog::refuse_if_viewed(name)?;
         catalog::refuse_if_tracked(name)?;
         crate::retention::refuse_if_relied_on(name)?;
-        scopes::leave::before(name, table, members::acknowledged_by)?;
+        leave_scope(name, table)?;
         as_table_owner(table, || {
             catalog::lock_table(table)?;
             shared::database()?.raise_lane_floor();
@@ -169,6 +169,12 @@ sql_function! {
         leave(name)?;
         Ok(Datum::from(table))
     }
+}
+
+/// Removes the rows of a scope whose stream is about to go, unless changes could be lost.
+fn leave_scope(name: &str, table: Oid) -> Result<()> {
+    let parts = scopes::leave::prepare(name, table, members::acknowledged_by)?;
+    parts.map_or(Ok(()), |parts| projection::scope_leaving(name, &parts))
 }
 
 /// Notes that the events of a locked stream are about to be removed on purpose.
@@ -181,10 +187,7 @@ fn note_removal(name: &str) -> Result<()> {
 
 /// Excludes a stream that was dropped or detached, and makes sessions with peers begin again.
 fn leave(name: &str) -> Result<()> {
-    catalog::delete_orphaned_spans()?;
-    catalog::delete_orders(Some(gundb_core::StreamId::of_name(name)))?;
-    catalog::clear_holes(name)?;
-    catalog::set_window(name, None)?;
+    projection::stream_left(name)?;
     catalog::leave_stream(name)?;
     transaction::with(|t| t.peers_changed = true);
     Ok(())
@@ -329,22 +332,12 @@ sql_function! {
 /// Deletes the events of all streams but that of definitions, and all that was derived from them.
 fn delete_events() -> Result<()> {
     catalog::lock_applied()?;
-    for stream in catalog::lock_all_streams()?.iter().filter(|stream| stream.name != SYSTEM_STREAM) {
+    let mut streams = catalog::lock_all_streams()?;
+    streams.retain(|stream| stream.name != SYSTEM_STREAM);
+    for stream in &streams {
         as_table_owner(stream.table, || drop_permission::allowed(|| catalog::truncate(stream.table)))?;
-        catalog::clear_holes(&stream.name)?;
     }
-    for view in catalog::views()? {
-        if view.kept().is_some() {
-            gundb_site::kept::reset(&mut Site, &view.stream)?;
-        }
-        catalog::clear_view_states(view.number)?;
-        catalog::clear_ignored(view.relation)?;
-        crate::view::empty(view.relation)?;
-    }
-    catalog::clear_contested(None)?;
-    catalog::reset_positions()?;
-    catalog::delete_waiting_and_refused()?;
-    catalog::delete_orders(None)
+    projection::reset(&mut Site, &streams)
 }
 
 /// Warns if a tracked table has rows, whose events are gone.

@@ -4,7 +4,7 @@ use crate::apply::store::{self, StoredLanes};
 use crate::apply::{REFUSED, Work, staged_json};
 use crate::catalog::{self, Refused};
 use crate::error::Result;
-use crate::forget::arrival;
+use crate::log::projections;
 use crate::state::deferred::DeferredWork;
 use crate::state::transaction;
 use gundb_core::apply::{Fresh, Incoming, Problem, Verdict, Wait};
@@ -36,9 +36,9 @@ impl Work<'_> {
         self.keep_rest(&all, &verdicts, waited.as_deref())?;
         let mut stored = StoredLanes::default();
         taken(&all, &verdicts).for_each(|event| stored.add(&event.dot));
-        stored.update_views(self.database, self.local, Some(&Vec::from_iter(taken(&all, &verdicts))))?;
+        stored.update_projections(self.local, Some(&Vec::from_iter(taken(&all, &verdicts))))?;
         let held = all.iter().zip(&verdicts).filter(|(_, verdict)| **verdict == Verdict::Held);
-        arrival::come_again(&held.flat_map(|(incoming, _)| &incoming.transaction.events).collect::<Vec<_>>())?;
+        projections::came_again(&held.flat_map(|(incoming, _)| &incoming.transaction.events).collect::<Vec<_>>())?;
         Ok(if have_waited { Vec::new() } else { verdicts })
     }
 

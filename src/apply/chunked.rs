@@ -134,7 +134,7 @@ impl Work<'_> {
         self.barrier.store()?;
         self.judge.end(&summary.judging, &verdict);
         self.keep_chunked(chunked, &summary, &verdict)?;
-        stored.update_views(self.database, self.local, None)?;
+        stored.update_projections(self.local, None)?;
         Ok(chunked.waited.is_none().then_some(verdict))
     }
 

@@ -17,10 +17,8 @@
 //! | `chunked` | a transaction in parts |
 //! | `part` | a buffered part of a transaction |
 //! | `barrier` | makes events wait for a step of the schema |
-//! | `store` | stores events in their streams and views |
+//! | `store` | stores events in their streams |
 //! | `constraints` | constraints that PostgreSQL does not check for replicated rows |
-//! | `rows`, `indexes` | direct inserts into the heap and the indexes |
-//! | `replica_mode` | lets replicated rows pass the stamp trigger |
 //! | `staged_json` | staged transactions as JSON |
 //! | `waiting`, `retries` | waiting transactions: their events, and their retries |
 //! | `early` | accepts or dismisses transactions from the future |
@@ -31,12 +29,9 @@ mod batch;
 mod chunked;
 mod constraints;
 mod early;
-pub mod indexes;
 mod local_state;
 mod part;
-mod replica_mode;
 mod retries;
-pub mod rows;
 mod staged_json;
 mod store;
 #[cfg(debug_assertions)]
@@ -45,7 +40,6 @@ mod waiting;
 
 pub use chunked::ChunkedTransaction;
 pub use part::{Part, limits};
-pub use replica_mode::{in_replica_mode, is_replicated_write};
 pub use retries::{retry, retry_after_step, retry_due};
 pub use staged_json::write as as_json;
 pub use waiting::{add_waiting, waiting_clock};
@@ -56,7 +50,7 @@ use crate::apply::local_state::{LocalState, NotApplied};
 use crate::apply::staged_json::StagedTransaction;
 use crate::catalog;
 use crate::error::Result;
-use crate::log::run;
+use crate::log::{projections, run};
 use crate::pg::attempt::AttemptError;
 use crate::pg::{advisory, partition};
 use crate::settings;
@@ -125,7 +119,7 @@ fn apply_until(delivery: Delivery, waiting_of: &BTreeSet<SiteId>, until: Option<
     sites.extend(delivery.transactions.iter().map(|incoming| incoming.transaction.id.site));
     sites.extend(delivery.chunked.iter().map(|chunked| chunked.id.site));
     let (database, running) = run::open()?;
-    crate::tracking::capture::trigger::write_all()?;
+    projections::before_change()?;
     if database.deferred(DeferredWork::StagedTransactions).may_exist() {
         wait_for_refusing_tables(&sites)?;
     }

@@ -1,19 +1,17 @@
-//! Stores events in their streams and the views of those.
+//! Stores events in their streams, and passes them on to the projections.
 
+use crate::apply::constraints;
 use crate::apply::local_state::{LocalState, OpenStream};
-use crate::apply::rows::{self, Fires};
-use crate::apply::{constraints, replica_mode};
+use crate::catalog;
 use crate::error::{Error, ErrorClass, Result};
-use crate::forget::arrival;
+use crate::log::projections::{self, Arrival, StreamArrival};
+use crate::log::rows::{self, Fires};
 use crate::log::{returned_work, run};
 use crate::pg::attempt::AttemptError;
 use crate::pg::{spi, subtransaction};
 use crate::state::change_log::{self, Change};
-use crate::state::deferred::DeferredWork;
 use crate::state::shared::DatabaseSlot;
-use crate::state::{last_writers, transaction};
-use crate::tracking::declare::concerned_tables::Concerned;
-use crate::{catalog, tracking, view};
+use crate::state::{last_writers, replica_mode};
 use gundb_core::apply::Receiver;
 use gundb_core::sync::filter::system_stream;
 use gundb_core::{Clock, Dot, Event, Hlc, Lane, SiteId, StreamId};
@@ -73,7 +71,7 @@ pub fn store<'a>(local: &LocalState, events: impl Iterator<Item = &'a Event>) ->
     for (stream, events) in by_stream {
         if let Some(open) = local.stream(stream) {
             store_in(&open, &events)?;
-            if arrival::note(&open.stream, &events, local.is_trusted.get())? {
+            if projections::note_orders(&open.stream, &events, local.is_trusted.get())? {
                 local.has_forgotten.set(true);
             }
         }
@@ -129,62 +127,22 @@ impl StoredLanes {
         self.0.iter().map(|(lane, ends)| (*lane, *ends))
     }
 
-    /// Updates views and tracked tables with the stored events, and records the events in the transaction's state.
-    /// `events` are all of them, if they are still in memory.
-    pub fn update_views(&self, database: &DatabaseSlot, local: &LocalState, events: Option<&[&Event]>) -> Result<()> {
-        let mut streams = BTreeMap::<StreamId, (Clock, Vec<_>)>::new();
+    /// Updates views, tracked tables and the other projections with the stored events. `events` are all of them, if
+    /// they are still in memory.
+    pub fn update_projections(&self, local: &LocalState, events: Option<&[&Event]>) -> Result<()> {
+        let mut by_stream = BTreeMap::<StreamId, (Clock, Vec<_>)>::new();
         for (&(stream, site, lane), &(first, last)) in &self.0 {
-            let (clock, lanes) = streams.entry(stream).or_default();
+            let (clock, lanes) = by_stream.entry(stream).or_default();
             clock.advance(&Dot { site, stream, lane, seq: last });
             lanes.push((site, lane, first - 1));
         }
-        let begin = |open: &OpenStream, clock: &Clock| {
-            // Changes of tracked tables must be events before rows are compared with their events.
-            tracking::capture::trigger::write_all().map(|()| transaction::with(|t| t.apply(open.stream.table, clock)))
-        };
-        let update_views = |open: &OpenStream, lanes: &[(SiteId, Lane, u64)]| {
-            // SAFETY: the table is open.
-            unsafe { view::bring_in(open.relation(), &open.stream, lanes)? };
-            if local.has_forgotten.get() { arrival::carry_out(&open.stream.table(), false) } else { Ok(()) }
-        };
-        // Definitions come first, since they say how tables take the other events.
-        if let Some(((clock, lanes), open)) = streams.remove(&system_stream()).zip(local.stream(system_stream())) {
-            begin(&open, &clock)?;
-            invalidate_definitions(&Concerned::read(open.stream.table, &lanes)?)?;
-            transaction::defer_work(database, DeferredWork::MissingTables);
-            update_views(&open, &lanes)?;
-        }
-        let others = Vec::from_iter(
-            streams.into_iter().filter_map(|(id, (clock, lanes))| Some((local.stream(id)?, clock, lanes))),
-        );
-        // Tables come before views, whose rows would stay locked while the delivery waits.
-        let mut tables = Vec::new();
-        for one in &others {
-            // SAFETY: the table is open.
-            let shares = unsafe { tracking::merge::shares(one.0.relation(), &one.0.stream, &one.2)? };
-            tables.extend(shares.into_iter().map(|(table, share)| (table, (one, share))));
-        }
-        let new_in_lanes = others.iter().flat_map(|(open, clock, lanes)| {
-            lanes.iter().map(|(site, lane, after)| clock.get(*site, open.stream.id, *lane).saturating_sub(*after))
+        let open = Vec::from_iter(by_stream.keys().map(|id| local.stream(*id)));
+        let streams = open.iter().zip(by_stream.into_values()).filter_map(|(open, (clock, lanes))| {
+            let open = open.as_ref()?;
+            Some(StreamArrival { relation: open.relation(), stream: &open.stream, clock, lanes })
         });
-        let count = new_in_lanes.sum();
-        tracking::merge::write_tables(&mut tables, count, |queue, table, ((open, clock, lanes), share)| {
-            begin(open, clock)?;
-            // SAFETY: the table is open.
-            unsafe { tracking::merge::bring_in(queue, (table, share), open.relation(), &open.stream, lanes, events) }
-        })?;
-        tracking::merge::finish_moves(tables.iter().map(|(table, _)| *table).collect())?;
-        others.iter().try_for_each(|(open, clock, lanes)| begin(open, clock).and_then(|()| update_views(open, lanes)))
+        let arrival = Arrival { streams: streams.collect(), events, has_forgotten: local.has_forgotten.get() };
+        // SAFETY: `open` keeps the tables open.
+        unsafe { projections::arrived(&arrival) }
     }
-}
-
-/// Makes all sessions reload the definitions of streams, and the declarations of their tables.
-fn invalidate_definitions(concerned: &Concerned) -> Result<()> {
-    transaction::with(|t| t.peers_changed |= concerned.has_scopes);
-    if concerned.is_everything || !concerned.streams.is_empty() {
-        let streams = catalog::streams()?.into_iter().map(|stream| (stream.table, stream.name));
-        let tables = streams.chain(catalog::tracked_tables()?).filter(|(_, name)| concerned.has_stream(name));
-        tables.for_each(|(table, _)| crate::pg::relation::invalidate(table));
-    }
-    Ok(())
 }

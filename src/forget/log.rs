@@ -2,10 +2,10 @@
 //!
 //! Unsafe: scans of streams.
 
-use crate::apply::in_replica_mode;
 use crate::catalog::lock_wait::Deadline;
 use crate::catalog::{self, Backlog, CutFor, DueEvent, StreamTable};
 use crate::error::{Error, Failure, Result, internal, state};
+use crate::log::projections::{self, Shortening};
 use crate::log::{heads, run};
 use crate::pg::attempt::{AttemptError, LockTimeout, attempt};
 use crate::pg::scan::{self, EventScan, Visibility};
@@ -14,10 +14,11 @@ use crate::replication::keyring::{self, distrust};
 use crate::replication::lanes;
 use crate::state::appending::appending;
 use crate::state::deferred::DeferredWork;
+use crate::state::replica_mode::in_replica_mode;
 use crate::state::stream::{self, Stream};
 use crate::state::{shared, transaction};
+use crate::tracking;
 use crate::view::online_build::with_stream;
-use crate::{tracking, view};
 use gundb_core::forget::{self, FORGOTTEN, ForgetError, Log, LogMut, NewEvent, Record, is_order};
 use gundb_core::retention::{Hole, KeptState, RetainedLog};
 use gundb_core::sync::filter::system_stream;
@@ -313,38 +314,13 @@ impl LogMut for DatabaseLog {
     fn replace(&mut self, order: &Dot, changes: &[(Event, Event)]) -> Result<()> {
         let (&StreamTable { table, ref name, .. }, patience) = self.locked(order.stream)?;
         catalog::lock(table, pg_sys::RowExclusiveLock)?;
-        let (label, after) = (stream::label(table)?, changes.iter().map(|(_, after)| after).collect::<Vec<_>>());
-        view::replace_events(table, order, &after.iter().map(|event| event.id).collect(), patience, || {
+        let label = stream::label(table)?;
+        let write = || {
+            let after = Vec::from_iter(changes.iter().map(|(_, after)| after));
             let update = || in_replica_mode(table, || catalog::update_contents(&label, &after));
             if spi::as_table_owner(table, update)? == after.len() { Ok(()) } else { Err(not_written(&label)) }
-        })?;
-        // A key that is forgotten must not stay in a note.
-        let lost = changes.iter().filter_map(|(before, after)| before.key.as_ref().filter(|_| after.key.is_none()));
-        let lost = lost.collect::<BTreeSet<_>>();
-        catalog::delete_differing_keys(order.stream, lost.iter().map(|key| key.as_str()))?;
-        for key in lost {
-            if self.events_of_key(order.stream, key, 1)?.is_empty() {
-                catalog::delete_contested(order.stream, key)?;
-                catalog::delete_own_values(order.stream, key)?;
-            }
-        }
-        let keys = changes.iter().flat_map(|(before, after)| [&before.key, &after.key]).flatten().cloned();
-        for (own, keys) in tracking::table::part::by_own_stream(name, keys)? {
-            let Some(tracked) = tracking::table::of_stream(&own)? else { continue };
-            let is_own = |event: &Event| event.key.as_ref().is_some_and(|key| keys.contains(key));
-            let whole = Vec::from_iter(
-                changes.iter().filter(|(it, after)| is_own(it) && after.key.is_none()).map(|(it, _)| it),
-            );
-            tracking::past::forget::note_references(tracked, &own, &whole)?;
-            if own != *name {
-                catalog::delete_differing_keys(
-                    StreamId::of_name(&own),
-                    whole.iter().filter_map(|it| it.key.as_deref()),
-                )?;
-            }
-            tracking::merge::refresh(name, keys, self.event(order)?.as_ref())?;
-        }
-        Ok(())
+        };
+        projections::shorten(&Shortening { log: self, stream: name, table, order, changes, patience, write: &write })
     }
 
     fn put_record(&mut self, record: &Record) -> Result<()> {

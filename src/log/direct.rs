@@ -5,9 +5,9 @@
 //!
 //! Unsafe: relations.
 
-use crate::apply::rows::{self, Fires};
 use crate::catalog::RowEvent;
 use crate::error::Result;
+use crate::log::rows::{self, Fires};
 use crate::log::stamp::{Content, Writer, coordinates};
 use crate::settings;
 use crate::state::stream::Stream;

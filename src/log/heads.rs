@@ -14,7 +14,7 @@ use crate::error::Result;
 use crate::log::site_clock;
 use crate::pg::scan::{Head, Scan, Visibility};
 use crate::pg::{relation, strong_locks};
-use crate::replication::settings;
+use crate::state::exchanging::is_exchanging;
 use crate::state::head_cache::{self, Heads};
 use crate::state::last_writers::Horizon;
 use crate::state::stream;
@@ -215,11 +215,11 @@ pub fn clock_now(at: Visibility) -> Result<Option<Clock>> {
 
 /// Calls `f` with all streams.
 fn with_all<T>(f: impl FnOnce(&[StreamTable]) -> Result<T>) -> Result<T> {
-    if settings::is_exchanging() { f(&catalog::current_streams()?) } else { f(&catalog::streams()?) }
+    if is_exchanging() { f(&catalog::current_streams()?) } else { f(&catalog::streams()?) }
 }
 
 fn session_deadline() -> Option<Deadline> {
-    settings::is_exchanging().then(|| Deadline::after_ms(SESSION_WAIT_MS))
+    is_exchanging().then(|| Deadline::after_ms(SESSION_WAIT_MS))
 }
 
 fn error<T>((table, blocked): (&StreamTable, Blocked)) -> Result<T> {

@@ -6,10 +6,10 @@
 //!
 //! Unsafe: PostgreSQL's access methods.
 
-use crate::apply::{indexes, rows};
 use crate::catalog;
 use crate::error::Result;
 use crate::log::stamp::{self, Inserter};
+use crate::log::{indexes, rows};
 use crate::pg::boundary::try_pg;
 use crate::pg::relation::{attribute, may_bypass_executor, triggers};
 use crate::pg::scan::column;

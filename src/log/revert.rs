@@ -5,6 +5,7 @@
 //! plain SELECT and INSERT.
 
 use crate::error::{Error, Failure, Result, internal, state};
+use crate::log::reverts::Reverts;
 use crate::log::{causality, run};
 use crate::pg::call::ret;
 use crate::pg::relation::with_table;
@@ -14,7 +15,6 @@ use crate::pg::{boundary, datum};
 use crate::state::stream::{self, Stream};
 use crate::state::transaction;
 use crate::tracking::past::revert;
-use crate::view::reverts::Reverts;
 use crate::{catalog, sql_function};
 use gundb_core::fold::REVERTED;
 use gundb_core::forget::FORGOTTEN;

@@ -5,14 +5,15 @@
 
 use crate::catalog::{self, site_if_any};
 use crate::error::{Error, Result, internal, state};
+use crate::log::place;
 use crate::log::{heads, restore};
 use crate::pg::datum::MICROSECONDS_1970_TO_2000;
 use crate::pg::scan::Visibility;
 use crate::pg::{advisory, random};
 use crate::state::change_log::{self, Change};
 use crate::state::shared::{self, DatabaseSlot, NoStamp, Running, Stamp, database};
+use crate::state::transaction;
 use crate::state::writers::Target;
-use crate::state::{place, transaction};
 use gundb_core::{Clock, Dot, Epoch, Hlc, Run, SiteId};
 use pgrx::pg_sys;
 use uuid::Uuid;

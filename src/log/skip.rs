@@ -7,10 +7,10 @@
 use crate::catalog::{self, ParkedKey, StreamTable};
 use crate::error::Result;
 use crate::log::query::Query;
+use crate::log::reverts::{Reverts, event_of};
 use crate::pg::jsonb::Binary;
 use crate::pg::scan::{self, EventScan, Visibility};
 use crate::state::stream::{self, Stream};
-use crate::view::reverts::{Reverts, event_of};
 use gundb_core::view::reverted_by;
 use pgrx::pg_sys;
 use std::collections::BTreeSet;

@@ -78,7 +78,7 @@ crate::sql_function! {
         unsafe {
             let trigger = &*trigger_data(call.fcinfo())?;
             // An order to forget is being carried out.
-            if !trigger.tg_newtuple.is_null() && apply::is_replicated_write((*trigger.tg_relation).rd_id) {
+            if !trigger.tg_newtuple.is_null() && replica_mode::is_replicated_write((*trigger.tg_relation).rd_id) {
                 return Ok(Datum::from(trigger.tg_newtuple));
             }
             if drop_permission::is_allowed() {
@@ -155,7 +155,7 @@ unsafe fn stamp_tuple(trigger: &pg_sys::TriggerData, values: &mut [Datum], nulls
             change_log::note(&[Change::Anything])?;
             return Ok(Datum::from(trigger.tg_trigtuple));
         }
-        if apply::is_replicated_write(stream.table) {
+        if replica_mode::is_replicated_write(stream.table) {
             return Ok(Datum::from(trigger.tg_trigtuple));
         }
         let inserter = Inserter::Statement(executor::on_conflict(stream.table));

@@ -9,6 +9,7 @@
 
 use crate::catalog::{self, PeerStatusUpdate, PlaceDecision};
 use crate::error::{Error, Result, state};
+use crate::log::place::{Standing, has_past, here, record, standing};
 use crate::log::run;
 use crate::pg::attempt::LockTimeout;
 use crate::pg::call::ret;
@@ -16,7 +17,6 @@ use crate::pg::{advisory, datum};
 use crate::replication::session;
 use crate::sql_function;
 use crate::state::listeners::{self, Audience};
-use crate::state::place::{Standing, has_past, here, record, standing};
 use crate::state::{shared, transaction};
 use crate::tracking::keys::after_restore::{end_skipping, skip_keys};
 use gundb_core::copy_detection::{Location, decode_question, encode_answer, encode_question};

@@ -8,7 +8,7 @@
 
 use crate::error::{Error, Result, state};
 use crate::pg::wal::{self, Lsn};
-use crate::replication::settings;
+use crate::state::exchanging::is_exchanging;
 use crate::state::{shared, transaction};
 use gundb_core::Clock;
 use std::cell::{Cell, RefCell};
@@ -39,7 +39,7 @@ pub fn promise() -> Result<()> {
 /// Runs before each commit.
 pub fn before_commit() -> Result<()> {
     let (has_appended, confirms_held) = transaction::with(|t| (t.xact.is_some(), t.confirms_held || t.gave_ids));
-    if settings::is_exchanging() {
+    if is_exchanging() {
         // Were these events lost after a device got them, the site would count as restored and stop sending to devices.
         return if has_appended { promise() } else { Ok(()) };
     }
@@ -79,7 +79,7 @@ pub fn before_sending() -> Result<()> {
     let position = before.position().map_or_else(wal::flush, Ok)?;
     promises.lock().note_flush(before, position);
     let is_durable =
-        if settings::is_exchanging() { confirm(position)? } else { wal::wait_until_durable(position, Duration::MAX)? };
+        if is_exchanging() { confirm(position)? } else { wal::wait_until_durable(position, Duration::MAX)? };
     require(is_durable, "send")
 }
 

@@ -3,17 +3,17 @@
 //! Must hold: whatever changes a secret or a note is decided under one lock, as of now, and is on disk before anybody
 //! hears of it.
 
-use crate::apply::in_replica_mode;
 use crate::catalog;
 use crate::error::{Error, Failure, Result, internal, state};
 use crate::forget::log::DatabaseLog;
+use crate::log::projections::{self, Reverted};
 use crate::log::run;
 use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::{boundary, random, spi};
 use crate::replication::durability;
 use crate::state::appending::appending;
+use crate::state::replica_mode::in_replica_mode;
 use crate::state::{stream, transaction};
-use crate::tracking;
 use gundb_core::forget::{Log, NewEvent, Progress, Record};
 use gundb_core::retention::refuse_final;
 use gundb_core::sync::filter::{Filter, system_stream};
@@ -242,14 +242,12 @@ fn revert(stream: StreamId, reverts: Vec<NewEvent>) -> Result<()> {
     read(|keys| refuse_final(keys.log()?, &table.name, &gundb_trust::late::named_by_hand(&reverts), run::now_ms()))?;
     let label = stream::label(table.table)?;
     let insert = |spi: &spi::Spi| appending(table.table, || catalog::append_events(spi, &label, &reverts));
-    tracking::capture::trigger::write_all()?;
+    projections::before_change()?;
     spi::as_table_owner(table.table, || in_replica_mode(pg_sys::Oid::INVALID, || spi::connect(insert)))?;
-    let Some(first) = tracking::table::part::tables_in(&table.name)?.first().and(reverts.first()) else {
-        return Ok(());
-    };
-    catalog::note_reverts(&table.name)?;
-    let cause = read(|keys| keys.events_of_id(stream, first.id))?.pop();
-    tracking::merge::refresh(&table.name, reverts.into_iter().filter_map(|revert| revert.key), cause.as_ref())
+    let Some(first_id) = reverts.first().map(|revert| revert.id) else { return Ok(()) };
+    let first = || Ok(read(|keys| keys.events_of_id(stream, first_id))?.pop());
+    let keys = reverts.into_iter().filter_map(|revert| revert.key).collect();
+    projections::reverted(&Reverted { stream: &table.name, keys, first: &first })
 }
 
 /// Draws the site's key with its first definition or peer.

@@ -34,7 +34,6 @@
 //! | `compare` | comparing the contents of this site and a peer |
 //! | `copy_detection` | decides whether a restored copy may exchange events beside its original |
 //! | `identity` | turns a copy into a site of its own |
-//! | `restamp` | recovery from a wrong clock |
 
 pub mod alerts;
 mod buffer;
@@ -54,7 +53,6 @@ pub mod listening;
 pub mod peer;
 mod promotion;
 pub mod reports;
-mod restamp;
 pub mod rights;
 pub mod session;
 pub mod settings;

@@ -19,6 +19,7 @@ use crate::replication::listening::Listening;
 use crate::replication::peer::Options;
 use crate::replication::store::DatabaseStore;
 use crate::replication::{compare, copy_detection, incoming, link_configuration, settings};
+use crate::state::exchanging::is_exchanging;
 use crate::state::{listeners, shared, transaction};
 use crate::{monitoring, sql_function};
 use gundb_core::apply::Problem;
@@ -98,7 +99,7 @@ pub fn discard() {
 
 /// Runs before DISCARD ALL, by which a pool says that its client has left. The backend lives on.
 pub fn client_left() -> Result<()> {
-    if !settings::is_exchanging() {
+    if !is_exchanging() {
         return Ok(());
     }
     discard();

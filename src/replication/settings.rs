@@ -2,9 +2,8 @@
 
 use crate::error::Result;
 use crate::pg::guc;
-use crate::state::transaction;
+use crate::state::{exchanging, transaction};
 use core::ffi::CStr;
-use core::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 /// Settings that might have harmful values for the database or the role.
 const PINNED: [(&CStr, &CStr); 12] = [
@@ -31,16 +30,9 @@ const PINNED_LATER: &[(&CStr, &CStr)] = &[(c"transaction_timeout", c"0")];
 #[cfg(not(any(feature = "pg17", feature = "pg18")))]
 const PINNED_LATER: &[(&CStr, &CStr)] = &[];
 
-static IS_EXCHANGING: AtomicBool = AtomicBool::new(false);
-
-/// Returns whether this process exchanges events, as the worker or for a connected peer.
-pub fn is_exchanging() -> bool {
-    IS_EXCHANGING.load(Relaxed)
-}
-
 /// Applies these settings for the connection of a site that has dialled in.
 pub fn pin() {
-    IS_EXCHANGING.store(true, Relaxed);
+    exchanging::set(true);
     pin_settings();
 }
 
@@ -67,5 +59,5 @@ pub fn before_commit() -> Result<()> {
 
 /// Makes this process an ordinary one again, when a pool resets its settings.
 pub fn unpin() {
-    IS_EXCHANGING.store(false, Relaxed);
+    exchanging::set(false);
 }

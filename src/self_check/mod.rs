@@ -11,9 +11,11 @@
 //! | `walk` | a walk through one relation, step by step |
 //! | `results` | the last walks: which are due, health, and this site's report |
 //! | `functions` | SQL functions that check, list and mend |
+//! | `verify` | the SQL function that recomputes the chains |
 
 mod chains;
 mod functions;
 mod relation;
 pub mod results;
+mod verify;
 pub mod walk;

@@ -4,7 +4,8 @@ use crate::catalog::{self, StreamTable};
 use crate::error::Result;
 use crate::log::run;
 use crate::pg::spi;
-use crate::replication::{keyring, lanes, signatures};
+use crate::projection;
+use crate::replication::{keyring, lanes};
 use crate::state::{drop_permission, shared};
 use gundb_core::Dot;
 use gundb_core::retention::Removal;
@@ -35,8 +36,6 @@ pub fn events_of(table: &StreamTable, removal: &Removal) -> Result<Vec<(Dot, Uui
 
 pub fn delete(table: &StreamTable, removal: &Removal, writes: Writes) -> Result<()> {
     let dots = Vec::from_iter(events_of(table, removal)?.into_iter().map(|(dot, _)| dot));
-    catalog::delete_holes(&removal.replaced, false)?;
-    signatures::write(writes)?;
-    catalog::discard_originals(&dots)?;
+    projection::dropping(removal, &dots, writes)?;
     drop_permission::allowed(|| catalog::delete_old_events(table, removal, &dots))
 }

@@ -6,6 +6,7 @@
 
 use crate::catalog::{self, may_read};
 use crate::error::{Error, ErrorClass, Result, state};
+use crate::log::reverts::Reverts;
 use crate::pg::call::Call;
 use crate::pg::scan::{self, EventScan, Visibility};
 use crate::pg::spi::Mode;
@@ -18,7 +19,6 @@ use crate::view::fold::{self, Counted, Source};
 use crate::view::merge::{self, KeyEvents};
 use crate::view::online_build::with_stream;
 use crate::view::reducer;
-use crate::view::reverts::Reverts;
 use crate::view::table::ViewTable;
 use gundb_core::fold::{Appended, EventPosition, FoldEvent, FoldValue};
 use gundb_core::view::{Batch, Group, KeyPart, as_one, decode_key, encode_key, fold_events};

@@ -7,6 +7,7 @@
 use crate::catalog::{self, LeftOut};
 use crate::error::{Result, internal};
 use crate::log::heads;
+use crate::log::reverts::Reverts;
 use crate::pg::scan::{self, EventScan, Stored, Visibility};
 use crate::pg::spi::Mode;
 use crate::state::stream::Stream;
@@ -17,7 +18,6 @@ use crate::view::maintain::in_turn;
 use crate::view::merge::{self, FoldedKey, KeyEvents};
 use crate::view::notes::Notes;
 use crate::view::progress::Progress;
-use crate::view::reverts::Reverts;
 use crate::view::table::ViewTable;
 use crate::view::write::{NewRow, write};
 use crate::view::{duplicate_ids, guard, reduction};

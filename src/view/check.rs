@@ -5,6 +5,7 @@
 
 use crate::catalog;
 use crate::error::Result;
+use crate::log::reverts::Reverts;
 use crate::pg::scan::{self, EventScan, Stored, Visibility};
 use crate::state::stream::Stream;
 use crate::view::as_of::AsOf;
@@ -17,7 +18,6 @@ use crate::view::key_index::{KeyIndex, hash};
 use crate::view::merge::{self, FoldedKey, KeyEvents};
 use crate::view::online_build::with_stream;
 use crate::view::reducer;
-use crate::view::reverts::Reverts;
 use crate::view::table::ViewTable;
 use gundb_core::self_check::{Contribution, EventMark, Subject, Tally, view_definition};
 use gundb_core::view::{Batch, Group, ReadEvent, encode_key};

@@ -4,6 +4,7 @@
 
 use crate::catalog::{self, LateEvent};
 use crate::error::Result;
+use crate::log::reverts::Reverts;
 use crate::log::run;
 use crate::pg::scan::{self, EventScan, Visibility};
 use crate::pg::spi::Mode;
@@ -12,7 +13,6 @@ use crate::state::stream::Stream;
 use crate::state::{shared, transaction};
 use crate::view::batch::add_where;
 use crate::view::duplicate_ids::Probe;
-use crate::view::reverts::Reverts;
 use crate::view::table::ViewTable;
 use crate::view::{deferred, key_locks};
 use gundb_core::fold::{EventPosition, FoldEvent, RowState};

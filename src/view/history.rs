@@ -5,6 +5,7 @@
 
 use crate::catalog::{self, ReducerRecord, may_read};
 use crate::error::{Failure, Result};
+use crate::log::reverts::Reverts;
 use crate::pg::call::{Call, ret};
 use crate::pg::scan::Visibility;
 use crate::pg::spi::as_table_owner;
@@ -14,7 +15,6 @@ use crate::view::contexts::contexts;
 use crate::view::online_build::with_stream;
 use crate::view::reducer::{self, Reducer};
 use crate::view::reduction;
-use crate::view::reverts::Reverts;
 use crate::view::table::ViewTable;
 use gundb_core::fold::{FoldEvent, FoldValue, Placed, REVERTED, Reduction, is_reverted};
 use gundb_core::view::{Group, PastEvent, Revert};

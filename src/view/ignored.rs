@@ -4,11 +4,11 @@
 use crate::catalog;
 use crate::catalog::lock_wait::{Deadline, Parts, for_reading};
 use crate::error::Result;
+use crate::log::reverts::Reverts;
 use crate::pg::relation::with_table;
 use crate::pg::scan::{self, EventScan, Stored, Visibility};
 use crate::state::stream;
 use crate::view::batch::read;
-use crate::view::reverts::Reverts;
 use crate::view::table::ViewTable;
 use gundb_core::forget::NO_SALT;
 use gundb_core::view::ignored::{self, Ignored};

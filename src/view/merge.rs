@@ -6,6 +6,7 @@
 
 use crate::catalog::{self, LateEvent, LeftOut, Tried};
 use crate::error::{Error, Failure, Result, internal, state};
+use crate::log::reverts::Reverts;
 use crate::pg::scan::Visibility;
 use crate::pg::spi::Mode;
 use crate::state::stream::Stream;
@@ -19,7 +20,7 @@ use crate::view::key_locks::{self, BatchContext, LockedKey};
 use crate::view::left_out;
 use crate::view::notes::Notes;
 use crate::view::reducer_merge;
-use crate::view::reverts::{AffectedKey, Lookup, Reverts};
+use crate::view::reverts::{AffectedKey, Lookup};
 use crate::view::states::{Busy, States};
 use crate::view::table::ViewTable;
 use crate::view::write::{self, Changed, NewRow};

@@ -15,7 +15,7 @@
 //! | `fold` | the events of a key that count, when it is folded again |
 //! | `write` | writing of states and rows |
 //! | `constraint_errors` | rows that the view's table refuses |
-//! | `reverts` | lookup of reverted events |
+//! | `reverts` | the effect of reverts on keys |
 //! | `subtraction` | reverts and copies in views of sums, without a scan |
 //! | `replaced` | events that an order to forget has shortened |
 //! | `reducer_merge` | a batch, merged into the states of a reducer |
@@ -87,7 +87,7 @@ mod reducer;
 mod reducer_merge;
 mod reduction;
 mod replaced;
-pub mod reverts;
+mod reverts;
 pub mod shared;
 mod states;
 mod subtraction;

@@ -5,6 +5,7 @@
 
 use crate::catalog::{self, LateEvent};
 use crate::error::{Result, state};
+use crate::log::reverts::Reverts;
 use crate::pg::attempt::{AttemptError, LockTimeout};
 use crate::pg::scan::Visibility;
 use crate::pg::spi::Mode;
@@ -17,7 +18,6 @@ use crate::view::fold::Origin;
 use crate::view::key_locks;
 use crate::view::maintain::is_at_work;
 use crate::view::online_build::with_stream;
-use crate::view::reverts::Reverts;
 use crate::view::table::ViewTable;
 use gundb_core::Dot;
 use gundb_core::view::{Batch, ReadEvent};

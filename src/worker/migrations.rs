@@ -3,11 +3,11 @@
 use crate::apply;
 use crate::catalog::{self, OutstandingStep, SchemaNote, StepFailure};
 use crate::error::Result;
+use crate::log::place::{Standing, standing};
 use crate::log::{restore, run};
 use crate::migration::accept;
 use crate::migration::plan::{Duty, Job, Plan, are_entries_coming};
 use crate::migration::status::{Report, State};
-use crate::state::place::{Standing, standing};
 use crate::worker::child::Child;
 use crate::worker::chore::chore;
 use crate::worker::transaction::transaction;

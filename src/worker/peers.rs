@@ -5,6 +5,7 @@
 
 use crate::catalog::{self, Peer};
 use crate::error::Result;
+use crate::log::place::{Standing, record_lossless_promotion, standing, unrecorded_promotion};
 use crate::log::{restore, run};
 use crate::pg::boundary;
 use crate::replication;
@@ -12,7 +13,6 @@ use crate::replication::copy_detection;
 use crate::replication::keyring;
 use crate::replication::peer::Options;
 use crate::settings;
-use crate::state::place::{Standing, record_lossless_promotion, standing, unrecorded_promotion};
 use crate::state::shared::DatabaseSlot;
 use crate::worker::compare;
 use crate::worker::connection::PeerConnection;

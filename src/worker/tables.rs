@@ -5,10 +5,10 @@
 use crate::catalog::{self, SchemaNote, SchemaProgress, SchemaStage};
 use crate::error::{Result, state};
 use crate::log::heads;
+use crate::log::place::{Standing, standing};
 use crate::pg::attempt::{LockTimeout, if_possible};
 use crate::pg::scan::Visibility;
 use crate::pg::subtransaction;
-use crate::state::place::{Standing, standing};
 use crate::tracking::declare::concerned_tables::Concerned;
 use crate::tracking::declare::options::{declare, follow};
 use crate::tracking::declare::upkeep::{self, Left, Rewrite};

@@ -20,10 +20,10 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 FILES_MAX = {"src": 5, "crates/core/src": 17, "crates/node/src": 26}
 ORDER = """
-    error pg settings state catalog log monitoring view apply replication types tracking trust migration forget site
-    retention review self_check health view_or_table admin worker
+    error pg settings state catalog log monitoring view apply replication types tracking trust migration forget
+    projection site retention review self_check health view_or_table admin worker
 """.split()
-UPWARDS_MAX = 40
+UPWARDS_MAX = 20
 ROOMS = {"pg": {"error", "catalog"}, "catalog": {"error", "pg", "settings", "state"}}
 
 Name = tuple[str, ...]

@@ -6,9 +6,9 @@
 //!
 //! Unsafe: relations.
 
-use crate::apply::rows::{Fires, are_plain};
 use crate::catalog;
 use crate::error::Result;
+use crate::log::rows::{Fires, are_plain};
 use crate::pg::relation::cells;
 use crate::state::{stream, transaction};
 use crate::tracking::table::{Part, Tracked};

@@ -4,7 +4,7 @@
 use crate::catalog;
 use crate::error::{Error, Result, state};
 use crate::pg::boundary;
-use crate::replication::settings;
+use crate::state::exchanging::is_exchanging;
 use crate::state::shared;
 use crate::tracking::declare::schema::rules::Rules;
 use crate::tracking::migrations::first_values;
@@ -28,7 +28,7 @@ pub fn before_write(tracked: &Tracked) -> Result<()> {
         return Ok(());
     }
     first_values::amend(tracked)?;
-    if settings::is_exchanging() || !is_cut_off(tracked)? {
+    if is_exchanging() || !is_cut_off(tracked)? {
         tracked.last_checked.set(Some((Instant::now(), generation)));
         return Ok(());
     }

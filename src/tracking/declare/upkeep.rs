@@ -5,10 +5,10 @@
 
 use crate::catalog::{self, Basis};
 use crate::error::{Error, Result, state};
+use crate::log::place::{Standing, standing};
 use crate::log::restore;
 use crate::pg::scan::Visibility;
 use crate::pg::{boundary, spi};
-use crate::state::place::{Standing, standing};
 use crate::state::stream;
 use crate::tracking::declare::track::{self, Options};
 use crate::tracking::declare::{blank_copies, joining_columns};

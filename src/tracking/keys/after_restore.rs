@@ -8,10 +8,10 @@
 
 use crate::catalog;
 use crate::error::{Error, Result, state};
+use crate::log::place::{Standing, here, standing};
 use crate::log::run;
 use crate::pg::attempt::{AttemptError, LockTimeout, attempt};
 use crate::pg::{advisory, spi};
-use crate::state::place::{Standing, here, standing};
 use crate::state::shared;
 use crate::tracking::keys::{own_keys, ranges};
 use crate::tracking::table::{self, Tracked};

@@ -5,11 +5,11 @@
 //!
 //! Unsafe: PostgreSQL's executor.
 
-use crate::apply::in_replica_mode;
 use crate::error::{Error, Result, internal, state};
 use crate::pg::boundary::{check_interrupts, try_pg};
 use crate::pg::relation::{attribute, find_key};
 use crate::pg::{partition, routing, spi, yielding};
+use crate::state::replica_mode::in_replica_mode;
 use crate::tracking::merge::holders::{self, Busy, Holder};
 use crate::tracking::merge::input::Input;
 use crate::tracking::merge::queue;
@@ -453,7 +453,7 @@ impl<'a> Writer<'a> {
             if u32::from((*(*tuple).t_data).t_infomask2) & pg_sys::HEAP_ONLY_TUPLE != 0 {
                 return Err(Error::new(state::REFUSED_ROW, "the row has no new unique value").into());
             }
-            self.execute(|| crate::apply::rows::index(target.info, target.old_slot, self.estate))
+            self.execute(|| crate::log::rows::index(target.info, target.old_slot, self.estate))
         }
     }
 

@@ -5,13 +5,13 @@
 //!
 //! Unsafe: trigger data, rows.
 
-use crate::apply::in_replica_mode;
 use crate::catalog::{self, Kinship, Typed, Values, quote_identifier};
 use crate::error::{Error, Result, state};
 use crate::log::restore;
 use crate::pg::boundary::warning_with_hint;
 use crate::pg::call::ret;
 use crate::pg::spi::arg;
+use crate::state::replica_mode::in_replica_mode;
 use crate::tracking::capture::home;
 use crate::tracking::partitions::hidden;
 use crate::tracking::past::forget::tracked_by;

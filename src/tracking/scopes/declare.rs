@@ -1,9 +1,9 @@
 //! Gives a table its scopes, and keeps migrations from taking them away.
 
-use crate::apply::in_replica_mode;
 use crate::catalog::{self, QualifiedName, SCOPE_COLUMN, TABLE_SCOPED};
 use crate::error::{Error, Result, state};
 use crate::pg::{boundary, partition, spi};
+use crate::state::replica_mode::in_replica_mode;
 use crate::state::transaction;
 use crate::tracking::declare::blank_copies;
 use crate::tracking::declare::options::definitions;

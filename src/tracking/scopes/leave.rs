@@ -11,20 +11,21 @@ use crate::pg::{advisory, boundary, partition};
 use crate::replication::{delivery, keyring};
 use crate::tracking::capture::running_statements::refuse_unfinished;
 use crate::tracking::capture::trigger::write_all;
-use crate::tracking::merge;
 use crate::tracking::scopes::streams::{hub_of, hub_of_untracked};
-use crate::tracking::table::part;
+use crate::tracking::table::{Tracked, part};
 use crate::view::build::clock_of;
 use crate::view::online_build::with_stream;
-use gundb_core::{Clock, SiteId, StreamId, quantity};
+use gundb_core::{Clock, SiteId, quantity};
 use gundb_site::delivery::count_changes;
 use gundb_trust::Inviters;
 use pgrx::PgLogLevel;
 use pgrx::pg_sys::{self, Oid};
 
-/// Runs before a stream is dropped or detached. `acknowledged_by` returns the events that a site has acknowledged.
-pub fn before(name: &str, history: Oid, acknowledged_by: fn(SiteId) -> Result<Clock>) -> Result<()> {
-    let Some(table_stream) = catalog::scoped_in(name)?.into_iter().next() else { return Ok(()) };
+/// Locks the tables of a scope that is to be dropped or detached, and fails if changes could be lost. Returns their
+/// parts in the scope; None if the stream is no scope. `acknowledged_by` returns the events that a site has
+/// acknowledged.
+pub fn prepare(name: &str, history: Oid, acknowledged_by: fn(SiteId) -> Result<Clock>) -> Result<Option<Vec<Tracked>>> {
+    let Some(table_stream) = catalog::scoped_in(name)?.into_iter().next() else { return Ok(None) };
     let parts = part::all_in(name)?;
     for part in &parts {
         refuse_unfinished(part.table)?;
@@ -54,9 +55,7 @@ pub fn before(name: &str, history: Oid, acknowledged_by: fn(SiteId) -> Result<Cl
         );
         scope.refuse_loss(&held.restrict(|site, _| site != hub), &own.meet(&taken).join(&at_hub), &detail)
     })?;
-    parts.iter().try_for_each(merge::remove_all)?;
-    catalog::delete_late_rows_in(StreamId::of_name(name))?;
-    catalog::delete_contested_in(StreamId::of_name(name))
+    Ok(Some(parts))
 }
 
 struct Scope<'a> {

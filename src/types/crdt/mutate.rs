@@ -6,12 +6,12 @@
 
 use super::{misdeclared, stored, too_large, value};
 use crate::error::{Error, Result, sentence, state};
+use crate::log::place;
 use crate::log::run;
 use crate::pg::call::{Call, ret};
 use crate::pg::jsonb::{self, JsonbError};
 use crate::pg::random;
 use crate::sql_function;
-use crate::state::place;
 use gundb_core::crdt::{Crdt, Replica};
 use gundb_core::{Json, Limits, Printer};
 use pgrx::pg_sys::{self, Datum};

@@ -2,8 +2,8 @@
 
 use crate::catalog::{self, TableDefinition};
 use crate::error::Result;
+use crate::log::place::{self, Standing};
 use crate::pg::spi;
-use crate::state::place::{self, Standing};
 use gundb_core::SiteId;
 use gundb_core::members::{Retirement, SITE_RETIRED};
 use gundb_core::tracked::numbering::SiteNumbers;

@@ -5,8 +5,8 @@
 
 use crate::catalog;
 use crate::error::Result;
+use crate::log::place::{Standing, standing};
 use crate::log::run;
-use crate::state::place::{Standing, standing};
 use crate::tracking::conflicts::rules;
 use crate::tracking::declare::options::definitions::{self, Confirmation, OPTIONS_CONFIRMED};
 use crate::tracking::declare::schema::rules::{self as schema_rules, Rules};

@@ -6,9 +6,9 @@
 //!
 //! Unsafe: PostgreSQL's access methods and executor.
 
-use crate::apply::indexes;
 use crate::catalog;
 use crate::error::{Result, internal};
+use crate::log::indexes;
 use crate::pg::boundary::try_pg;
 use crate::pg::datum::{bytes_of, fixed, to_stored, varlena};
 use crate::pg::jsonb_builder;

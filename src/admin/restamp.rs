@@ -13,6 +13,7 @@ use crate::pg::call::ret;
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, as_owner};
 use crate::pg::yielding::again_after_deadlock;
+use crate::projection;
 use crate::replication::keyring;
 use crate::replication::{lanes, signatures};
 use crate::settings;
@@ -74,10 +75,11 @@ fn restamp_all() -> Result<(usize, usize)> {
         };
         signatures::write(keyring::read(|keys| before_removal(keys, ahead.iter().map(first)))?)?;
     }
-    let events = ahead.iter().map(take_out).collect::<Result<Vec<_>>>()?;
-    let all = transactions(events.into_iter().flatten(), |id| ends.get(&(id.site, id.xact)).copied());
-    catalog::delete_records_after(bound)?;
-    catalog::clear_contested(None)?;
+    let taken = ahead.iter().map(|ahead| Ok((ahead.table.name.as_str(), take_out(ahead)?)));
+    let taken = taken.collect::<Result<Vec<_>>>()?;
+    projection::taken_out(&taken, bound)?;
+    let events = taken.into_iter().flat_map(|(_, events)| events);
+    let all = transactions(events, |id| ends.get(&(id.site, id.xact)).copied());
     let holes = spi::with_latest_snapshot(|| catalog::holes(None))?;
     let void = holes.iter().filter(|hole| hole.is_of_own_future(own, run::now_ms()));
     catalog::delete_holes(&Vec::from_iter(void.map(|hole| hole.anchor)), true)?;
@@ -96,10 +98,7 @@ fn restamp_all() -> Result<(usize, usize)> {
     begin_anew(&before, new, &restamped.epoch.clock, last)?;
 
     let streams: BTreeSet<&str> = ahead.iter().map(|ahead| ahead.table.name.as_str()).collect();
-    for view in catalog::views()?.iter().filter(|view| streams.contains(view.stream.as_str())) {
-        catalog::rebuild_view(view.relation)?;
-    }
-    catalog::move_consumers(|position| restamped.position(position))?;
+    projection::restamped(&streams, &restamped)?;
     let counts = (restamped.moved.len(), others.iter().map(|transaction| transaction.events.len()).sum());
     deliver(restamped.transactions, others)?;
     // Peers must restart their sessions with the new run.
@@ -115,10 +114,6 @@ fn take_out(ahead: &Ahead) -> Result<Vec<Event>> {
     if deleted != events.len() {
         return Err(internal(format!("read {} events of a lane, but deleted {deleted}", events.len())));
     }
-    let dots = events.iter().map(|event| event.dot).collect::<Vec<_>>();
-    catalog::discard_originals(&dots)?;
-    catalog::delete_due(&dots)?;
-    crate::tracking::merge::mark_late(&ahead.table.name, &events)?;
     Ok(events)
 }
 
