@@ -5,6 +5,7 @@ use crate::catalog::Feature;
 use crate::error::{Result, internal};
 use crate::pg::spi::{arg, Mode};
 use gundb_core::migration::Position;
+pub use gundb_core::migration::duty::SchemaStage;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -81,17 +82,6 @@ pub struct SchemaProgress {
     pub afterwards: Vec<String>,
     /// The last statements that were left out, each with the reason.
     pub skipped: Vec<String>,
-}
-
-#[derive(Serialize, Deserialize, Clone, Copy, Default, PartialEq, Eq)]
-#[serde(rename_all = "snake_case")]
-pub enum SchemaStage {
-    /// The tables are those of a dump, and get their rows after the steps that are held.
-    Loaded,
-    /// A step may have created tables.
-    Untracked,
-    #[default]
-    Tracked,
 }
 
 impl SchemaNote for SchemaProgress {

@@ -2,11 +2,12 @@
 
 use crate::catalog::{self, Following, HasFollowed, SchemaNote, SchemaProgress, StepFailure};
 use crate::error::{Error, Result, state};
-use crate::migration::plan::{Duty, Plan, changes_tables, starting_at};
+use crate::migration::plan::{Duty, Plan, starting_at};
 use crate::migration::role::{self, Role};
 use crate::replication::keyring;
 use crate::sql_function;
 use crate::state::transaction;
+use gundb_core::migration::duty::changes_tables;
 use serde::Deserialize;
 
 #[derive(Deserialize, Default)]

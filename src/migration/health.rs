@@ -1,10 +1,11 @@
 //! The health check `migrations`.
 
 use crate::error::Result;
-use crate::migration::plan::{Duty, Plan, abridged};
+use crate::migration::plan::{Duty, Plan};
 use crate::migration::status::{SiteStatus, State, has_followers};
 use crate::migration::{account, removal};
 use gundb_core::health::{Check, Code, Finding, Problem, Status};
+use gundb_core::migration::duty::abridged;
 use std::collections::BTreeMap;
 
 const ACCEPT: &str = "SELECT gundb.accept_schema();";

@@ -9,7 +9,7 @@
 //! | `entries` | the stream `gundb_schema`: signing, and reading what is signed |
 //! | `script` | splitting SQL, and running it |
 //! | `role` | whether this site is the author or a follower |
-//! | `plan` | the next duty of this site |
+//! | `plan` | the facts that decide the next duty of this site |
 //! | `author` | `migrate`, and the step at a commit |
 //! | `rehearsal` | a script at the author, and whether followers may repeat it |
 //! | `lists` | the frameworks' lists of migrations |

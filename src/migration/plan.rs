@@ -1,7 +1,8 @@
-//! The next duty of this site, as of now. Nothing is written here but the notes by which following begins.
+//! The facts from which [`gundb_core::migration::duty`] chooses the next duty of this site, as of now. Nothing is
+//! written here but the notes by which following begins.
 
-use crate::catalog::{self, Following, SchemaNote, SchemaProgress, SchemaStage, StepFailure};
-use crate::error::Result;
+use crate::catalog::{self, Following, SchemaNote, SchemaProgress, StepFailure};
+use crate::error::{Failure, Result};
 use crate::log::heads;
 use crate::migration::entries::{Entries, has_own_signature};
 use crate::migration::role::{self, Role};
@@ -10,41 +11,17 @@ use crate::pg::spi;
 use crate::replication::keyring;
 use crate::tracking::declare::schema::rules::Rules;
 use crate::tracking::table::declarations::stream_for;
-use gundb_core::migration::{Entry, Next, Position, Steps};
+use gundb_core::migration::duty::{self, DutyFacts, Progress, Standing, Terms};
+use gundb_core::migration::{Entry, Next, Position, Shapes, Steps};
 use gundb_core::sync::filter::{SCHEMA_STREAM, is_permanent};
-use gundb_core::{Clock, SiteId, StreamId, quantity};
+use gundb_core::{Clock, SiteId, StreamId};
 use pgrx::pg_sys::Oid;
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ops::Range;
-use uuid::Uuid;
 
-pub enum Duty {
-    /// All steps that are held have run.
-    Nothing,
-    /// The next step is beyond `until`.
-    Held,
-    /// Something has yet to arrive.
-    Wait(String),
-    /// A person has to act.
-    Stop(String),
-    /// The site's tables are those of this position.
-    Start(Position),
-    Run(Job),
-}
-
-/// Work for a process that logs in as the owner.
-pub struct Job {
-    pub owner: Oid,
-    /// None to track the tables that earlier entries have created.
-    pub entry: Option<Entry>,
-}
-
-impl Job {
-    pub fn id(&self) -> Uuid {
-        self.entry.as_ref().map_or(Uuid::nil(), |entry| entry.id)
-    }
-}
+pub type Duty = duty::Duty<Oid>;
+pub type Job = duty::Job<Oid>;
 
 pub struct Plan {
     pub role: Role,
@@ -114,119 +91,65 @@ impl Plan {
     }
 
     pub fn duty(&self) -> Result<Duty> {
-        let Some(author) = self.role.followed() else {
-            return Ok(Duty::Wait("its author has not answered yet".to_owned()));
+        let standing = Standing {
+            entries: &self.entries.all,
+            followed: self.role.followed(),
+            terms: self.role.following.as_ref().map(|it| Terms { owner: &it.owner, until: it.until }),
+            is_author: self.role.author() == Some(self.role.own),
+            progress: self.progress.as_ref().map(|it| Progress {
+                position: it.position,
+                start: it.start,
+                stage: it.stage,
+            }),
+            failed_job: self.failure.as_ref().filter(|failure| !failure.is_passing).map(|failure| failure.entry),
         };
-        if self.is_revoked(author)? {
-            return Ok(Duty::Stop(
-                "its author is revoked. Call gundb.follow_schema for another site, or for NULL".to_owned(),
-            ));
-        }
-        let steps = self.steps(author);
-        let (stage, start) = match (&self.progress, &self.role.following) {
-            (None, Some(_)) => return self.first_duty(&steps),
-            (progress, _) => progress.as_ref().map(|progress| (progress.stage, progress.start)).unwrap_or_default(),
-        };
-        let next = self.next_step(&steps)?;
-        let tracks_first = match (stage, &next) {
-            // A restored author must not begin a table anew whose history has yet to come back.
-            _ if self.role.following.is_none() => {
-                let has_run_own = stage == SchemaStage::Untracked && self.role.author() == Some(self.role.own);
-                has_run_own && !unjoined_tables(&steps, start..self.position().number)?.is_empty()
-            }
-            (SchemaStage::Loaded, Duty::Run(job)) => self.has_failed(job),
-            (SchemaStage::Loaded | SchemaStage::Untracked, _) => true,
-            (SchemaStage::Tracked, Duty::Nothing | Duty::Held) => {
-                self.role.shared_schemas()?.iter().any(|(_, is_tracked)| !is_tracked)
-            }
-            (SchemaStage::Tracked, _) => false,
-        };
-        if tracks_first { self.job(None) } else { Ok(next) }
-    }
-
-    fn next_step(&self, steps: &Steps) -> Result<Duty> {
-        let is_held = self.until().is_some_and(|until| steps.counting(self.position()).number >= until);
-        Ok(match steps.next(self.position()) {
-            Next::Nothing => Duty::Nothing,
-            Next::Fork(number) => Duty::Stop(format!(
-                "there are two steps {number}, as after a restore of the author. There, give a script that suits the \
-                 sites with either: SELECT gundb.migrate('SCRIPT', replaces => {number})"
-            )),
-            _ if is_held => Duty::Held,
-            Next::Missing(number) => Duty::Stop(why_missing(number)),
-            // It may have run the step before a restore, and must see what it has written since.
-            Next::Run(_) if self.role.following.is_some() && lacks_own_rows(self.role.own)? => {
-                Duty::Wait("it was restored, and a peer has changes of its own that it lacks".to_owned())
-            }
-            Next::Run(entry) => self.job(Some(entry))?,
-        })
-    }
-
-    fn first_duty(&self, steps: &Steps) -> Result<Duty> {
-        if !has_caught_up()? {
-            return Ok(Duty::Wait("it has not caught up with its peers yet".to_owned()));
-        }
-        let shapes = catalog::shapes()?;
-        // The dump may have committed since the plan was read, and its tables would seem to be the site's own.
-        if SchemaProgress::read()?.is_some() {
-            return Ok(Duty::Wait("it has just got its tables".to_owned()));
-        }
-        let is_among = |dump: &Entry| dump.head.tables.keys().any(|name| shapes.contains_key(name));
-        let dump = steps.dump(self.until().filter(|until| *until > 0).unwrap_or(u32::MAX));
-        Ok(match (shapes.keys().next(), dump) {
-            (None, Some(dump)) => self.job(Some(dump))?,
-            (None, None) => Duty::Wait("no dump has arrived. At the author, run gundb schema publish".to_owned()),
-            (Some(table), _) if self.until() == Some(0) || dump.is_some_and(|dump| !is_among(dump)) => {
-                Duty::Stop(format!("only a database without tables takes a dump, and this one has {table}"))
-            }
-            (Some(_), _) => match steps.fit(&shapes) {
-                Ok(position) => start_unless_ambiguous(steps, position),
-                Err(differences) => Duty::Stop(format!("its tables fit no step: {}", abridged(&differences))),
-            },
-        })
-    }
-
-    fn job(&self, entry: Option<&Entry>) -> Result<Duty> {
-        let run = |owner| Duty::Run(Job { owner, entry: entry.cloned() });
-        if let Some(following) = &self.role.following {
-            return Ok(catalog::confined_role(&following.owner)?.map_or_else(Duty::Stop, run));
-        }
-        let owner = match catalog::schema_owners()?.as_slice() {
-            _ if entry.map(has_own_signature).transpose()? == Some(false) => {
-                Err("another key has signed it".to_owned())
-            }
-            [owner] => catalog::confined_role(owner)?,
-            _ => Err("the tracked tables have several owners".to_owned()),
-        };
-        let number = self.position().number + 1;
-        let stop = |why| {
-            Duty::Stop(format!(
-                "its own step {number} has come back after a restore, but {why}. Run the script in gundb.migration with \
-                 gundb.share_ddl off, then SELECT gundb.follow_schema(NULL, options => '{{\"after\": {number}}}')"
-            ))
-        };
-        let by_hand =
-            |why| Duty::Stop(format!("it cannot track its new tables, because {why}. Run gundb.track_schema"));
-        Ok(if entry.is_some() { owner.map_or_else(stop, run) } else { owner.map_or_else(by_hand, run) })
+        standing.duty(self)
     }
 }
 
-/// Steps that add a column and drop it again leave no evidence, so the site may lack them and all between.
-fn start_unless_ambiguous(steps: &Steps, position: Position) -> Duty {
-    let mut earlier = steps.iter().map(|entry| entry.head.after.number).filter(|number| *number < position.number);
-    earlier.find(|number| !changes_tables(steps, *number, position.number)).map_or(Duty::Start(position), |number| {
-        Duty::Stop(format!("its tables fit both step {number} and step {}; give the option after", position.number))
-    })
-}
+impl DutyFacts for Plan {
+    type Role = Oid;
+    type Error = Failure;
 
-/// Returns true if the tables after step `end` differ from those after step `start`.
-pub fn changes_tables(steps: &Steps, start: u32, end: u32) -> bool {
-    let mut ends = BTreeMap::new();
-    let between = steps.iter().filter(|entry| (start..end).contains(&entry.head.after.number));
-    for (name, change) in between.flat_map(|entry| &entry.head.tables) {
-        ends.entry(name).or_insert((&change.before, &change.after)).1 = &change.after;
+    fn is_revoked(&self, site: SiteId) -> Result<bool> {
+        Plan::is_revoked(self, site)
     }
-    ends.values().any(|(before, after)| before != after)
+
+    fn has_caught_up(&self) -> Result<bool> {
+        has_caught_up()
+    }
+
+    fn shapes(&self) -> Result<Shapes> {
+        catalog::shapes()
+    }
+
+    fn has_progress(&self) -> Result<bool> {
+        Ok(SchemaProgress::read()?.is_some())
+    }
+
+    fn lacks_own_rows(&self) -> Result<bool> {
+        lacks_own_rows(self.role.own)
+    }
+
+    fn has_unjoined_tables(&self, steps: &Steps, after: Range<u32>) -> Result<bool> {
+        Ok(!unjoined_tables(steps, after)?.is_empty())
+    }
+
+    fn has_untracked_schema(&self) -> Result<bool> {
+        Ok(self.role.shared_schemas()?.iter().any(|(_, is_tracked)| !is_tracked))
+    }
+
+    fn table_owners(&self) -> Result<Vec<String>> {
+        catalog::schema_owners()
+    }
+
+    fn confined_role(&self, name: &str) -> Result<core::result::Result<Oid, String>> {
+        catalog::confined_role(name)
+    }
+
+    fn has_own_signature(&self, entry: &Entry) -> Result<bool> {
+        has_own_signature(entry)
+    }
 }
 
 /// Names the tables that the steps after these have created, and that other sites share without this one.
@@ -251,20 +174,6 @@ pub fn unjoined_tables(steps: &Steps, after: Range<u32>) -> Result<Vec<String>> 
 
 pub fn starting_at(position: Position) -> SchemaProgress {
     SchemaProgress { position, start: position.number, ..SchemaProgress::default() }
-}
-
-pub fn why_missing(number: u32) -> String {
-    format!(
-        "step {number} has not arrived whole and signed by its author. Send it again from there: \
-         SELECT gundb.migrate('SCRIPT', replaces => {number})"
-    )
-}
-
-/// Joins the first few differences, and counts the rest.
-pub fn abridged(differences: &[String]) -> String {
-    let (shown, rest) = differences.split_at(differences.len().min(5));
-    let more = (!rest.is_empty()).then(|| format!("and {}", quantity(rest.len() as u64, "more difference")));
-    Vec::from_iter(shown.iter().cloned().chain(more)).join("; ")
 }
 
 /// Returns true if this site has all definitions and entries that one of its peers is known to hold.

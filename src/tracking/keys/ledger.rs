@@ -1,16 +1,17 @@
 //! The ledger of a sequence's keys, as definitions in the system stream.
 
 use crate::catalog::{self, Sequence, TableDefinition};
-use crate::error::Result;
+use crate::error::{Failure, Result};
 use crate::log::run;
 use crate::pg::spi;
 use crate::tracking::declare::options::definitions;
 use crate::tracking::table;
 use gundb_core::SiteId;
-use gundb_core::tracked::key_blocks::{Block, Entry, KEY_MAX, Ledger};
+use gundb_core::tracked::key_blocks::{Block, Entry, Ledger};
+use gundb_core::tracked::key_entries::{StoredEntry, ledger_of_entries};
 use gundb_core::tracked::numbering::{Interleaving, Stride};
+use gundb_core::tracked::own_keys::{SequenceState, SharedSequence, own_stride};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
 use uuid::Uuid;
 
 pub const CLAIMED: &str = "KeysClaimed";
@@ -18,9 +19,6 @@ pub const REQUESTED: &str = "KeysRequested";
 pub const GIVEN: &str = "KeysGiven";
 pub const SPENT: &str = "KeysSpent";
 pub const INTERLEAVED: &str = "KeysInterleaved";
-
-/// Maximum requests of a site that may not define here, so that it cannot take all keys.
-const UNTRUSTED_REQUESTS_MAX: usize = 16;
 
 /// The data of an entry.
 #[derive(Serialize, Deserialize)]
@@ -114,26 +112,12 @@ fn read_with_schema(name: &str, origin: Option<Uuid>) -> Result<(Ledger, Option<
             GIVEN => Entry::Gift(SiteId(data.to?), block?),
             _ => Entry::Spent(block?),
         };
-        Some((definition, entry, block.is_none()))
+        let TableDefinition { site, hlc, is_trusted, .. } = definition;
+        Some(StoredEntry { site, at_ms: hlc.millis(), entry, is_trusted, had_no_keys: block.is_none() })
     };
     let mut all = definitions::standing(name, &[CLAIMED, REQUESTED, GIVEN, SPENT, INTERLEAVED])?;
     let interleavings = Vec::from_iter(all.extract_if(.., |one| one.kind == INTERLEAVED));
-    let mut entries = all.into_iter().filter_map(entry).collect::<Vec<_>>();
-    // No other site can take the keys from the one that began the table, whatever its clock says.
-    entries
-        .sort_by_key(|(definition, entry, _)| !matches!(entry, Entry::Claim(_)) || Some(definition.site.0) != origin);
-    let (mut ledger, mut requests) = (Ledger::default(), BTreeMap::new());
-    for (TableDefinition { site, hlc, is_trusted, .. }, entry, had_no_keys) in entries {
-        // A first request that has crossed an unasked gift is answered already.
-        if had_no_keys && !ledger.blocks(site).is_empty() {
-            continue;
-        }
-        let count = requests.entry(site).or_insert(0);
-        *count += usize::from(entry == Entry::Request && !is_trusted);
-        if entry != Entry::Request || *count <= UNTRUSTED_REQUESTS_MAX {
-            ledger.record(site, hlc.millis(), entry);
-        }
-    }
+    let mut ledger = ledger_of_entries(all.into_iter().filter_map(entry).collect(), origin.map(SiteId));
     for definition in interleavings {
         let Some(data) = definition.data::<Interleaved>().filter(|data| data.origin == origin) else { continue };
         ledger.interleave(
@@ -161,40 +145,8 @@ impl Keys {
         let (ledger, schema) = read_with_schema(&name, origin)?;
         let number = schema.as_deref().map(definitions::own_number).transpose()?.flatten();
         let mut keys = Keys { sequence, name, origin, ledger, schema, number };
-        keys.sequence.stride = keys.stride().filter(|stride| keys.sequence.follows(*stride));
+        keys.sequence.stride = own_stride(&keys.ledger, number).filter(|stride| keys.sequence.follows(*stride));
         Ok(keys)
-    }
-
-    /// Returns this site's interleaved keys, whether or not its sequence gives them.
-    pub fn stride(&self) -> Option<Stride> {
-        self.ledger.interleaving()?.stride(self.number?)
-    }
-
-    /// Returns the keys that this site could interleave now.
-    pub fn to_interleave(&self, site: SiteId, sites: u32) -> Result<Option<Interleaving>> {
-        if self.sequence.increment != 1 || !self.ledger.may_interleave(site) {
-            return Ok(None);
-        }
-        let (floor, last) = (self.sequence.position()?, self.ledger.claimed() / 2);
-        let keys = Interleaving { floor, last, sites, is_from_one: false };
-        Ok(keys.is_valid().then_some(keys))
-    }
-
-    /// Interleaves the lower half of the keys. It counts as spent, so that no site gets a block there.
-    pub fn interleave(&mut self, site: SiteId, sites: u32, schema: &str) -> Result<()> {
-        // The floor is read once nobody else can draw.
-        self.sequence.count_by(1)?;
-        let Some(mut keys) = self.to_interleave(site, sites)? else { return Ok(()) };
-        // Applications refer to their first rows as 1.
-        if self.sequence.is_unused()? && spi::as_owner(catalog::outdated_sites)?.is_empty() {
-            keys = Interleaving { floor: 0, is_from_one: true, ..keys };
-        }
-        self.append(site, Entry::Spent(Block { first: 1, last: keys.last }))?;
-        self.ledger.interleave(site, keys);
-        (self.schema, self.number) = (Some(schema.to_owned()), definitions::own_number(schema)?);
-        let keys = if keys.is_from_one { Turns::KeysFromOne(keys) } else { Turns::Keys(keys) };
-        let data = Interleaved { origin: self.origin, schema: schema.to_owned(), keys };
-        catalog::define_for_table(INTERLEAVED, &self.name, &data)
     }
 
     /// Ends the interleaving of a site that is alone. The sequence goes on after its last key.
@@ -207,21 +159,50 @@ impl Keys {
         self.sequence.count_by(1)?;
         self.sequence.release()
     }
+}
 
-    /// Claims all keys if nobody has, or the further ones of a type that has become wider.
-    pub fn claim(&mut self, site: SiteId) -> Result<()> {
-        let Sequence { bounds, type_max, .. } = self.sequence;
-        let claimed = self.ledger.claimed();
-        let is_widened = [i16::MAX.into(), i32::MAX.into()].contains(&claimed) && type_max > claimed;
-        if claimed > 0 && !(is_widened && self.ledger.blocks(site).iter().any(|block| block.contains(claimed))) {
-            return Ok(());
-        }
-        let readable = if self.sequence.position()? > KEY_MAX { i64::MAX - 1 } else { KEY_MAX };
-        let last = if is_widened || bounds.last <= 0 { type_max } else { bounds.last.min(type_max) };
-        self.append(site, Entry::Claim(Block { first: bounds.first.max(1), last: last.min(readable) }))
+impl SharedSequence for Keys {
+    type Error = Failure;
+
+    fn ledger(&self) -> &Ledger {
+        &self.ledger
     }
 
-    pub fn append(&mut self, site: SiteId, entry: Entry) -> Result<()> {
+    fn state(&self) -> SequenceState {
+        let Sequence { bounds, type_max, increment, is_indexed, stride, .. } = self.sequence;
+        let has_schema = self.schema.is_some();
+        SequenceState { bounds, type_max, increment, is_indexed, stride, has_schema, number: self.number }
+    }
+
+    fn now_ms(&self) -> u64 {
+        run::now_ms()
+    }
+
+    fn position(&self) -> Result<i64> {
+        self.sequence.position()
+    }
+
+    fn has_rows_in(&self, block: Block) -> Result<bool> {
+        Ok(self.sequence.greatest_key(block)?.is_some())
+    }
+
+    fn has_rows_ahead(&self, block: Block) -> Result<bool> {
+        self.sequence.has_rows_ahead(block)
+    }
+
+    fn may_begin_at_one(&self) -> Result<bool> {
+        Ok(self.sequence.is_unused()? && spi::as_owner(catalog::outdated_sites)?.is_empty())
+    }
+
+    fn is_unchanged(&self) -> bool {
+        self.sequence.is_unchanged()
+    }
+
+    fn is_confined_to(&self, block: Option<Block>) -> bool {
+        self.sequence.bounds_for(block) == self.sequence.bounds
+    }
+
+    fn append(&mut self, site: SiteId, entry: Entry) -> Result<()> {
         let (kind, to, block) = match entry {
             Entry::Claim(block) => (CLAIMED, None, Some(block)),
             Entry::Request => (REQUESTED, None, self.ledger.blocks(site).last().copied()),
@@ -231,5 +212,42 @@ impl Keys {
         self.ledger.record(site, run::now_ms(), entry);
         let keys = block.map(|block| (block.first, block.last));
         catalog::define_for_table(kind, &self.name, &Data { origin: self.origin, to, keys })
+    }
+
+    fn append_interleaving(&mut self, site: SiteId, keys: Interleaving, schema: &str) -> Result<()> {
+        self.ledger.interleave(site, keys);
+        self.number = definitions::own_number(schema)?;
+        self.schema = Some(schema.to_owned());
+        let keys = if keys.is_from_one { Turns::KeysFromOne(keys) } else { Turns::Keys(keys) };
+        let data = Interleaved { origin: self.origin, schema: schema.to_owned(), keys };
+        catalog::define_for_table(INTERLEAVED, &self.name, &data)
+    }
+
+    fn hold(&mut self) -> Result<()> {
+        self.sequence.count_by(1)
+    }
+
+    fn follow(&mut self, stride: Option<Stride>) -> Result<()> {
+        let sequence = &mut self.sequence;
+        let before = sequence.stride.take();
+        match stride {
+            Some(stride) => sequence.interleave(stride)?,
+            None if sequence.increment != 1 => sequence.count_by(1)?,
+            None => {}
+        }
+        if sequence.stride != before {
+            let users =
+                if sequence.is_owned { vec![sequence.table] } else { catalog::tables_of_sequence(sequence.oid)? };
+            users.into_iter().for_each(table::invalidate);
+        }
+        Ok(())
+    }
+
+    fn confine(&mut self, block: Option<Block>) -> Result<()> {
+        self.sequence.confine(block)
+    }
+
+    fn pass_rows(&mut self, block: Block) -> Result<()> {
+        self.sequence.pass_rows(block)
     }
 }

@@ -1,5 +1,5 @@
 //! Keeps each sequence of a tracked table to the keys that this site owns: to a block by its MINVALUE and MAXVALUE, or
-//! to interleaved keys by its increment. [`gundb_core::tracked::key_blocks`] decides.
+//! to interleaved keys by its increment. [`gundb_core::tracked::own_keys`] decides.
 //!
 //! Must hold: a gift and the bounds that exclude it commit together. A sequence that no other site shares is not
 //! touched, except to skip after a restore.
@@ -9,10 +9,10 @@ use crate::error::Result;
 use crate::log::run;
 use crate::pg::{advisory, random, spi};
 use crate::tracking::keys::ledger::{Keys, ledger_of};
-use crate::tracking::table::{self, Tracked, linked_streams};
+use crate::tracking::table::{Tracked, linked_streams};
 use gundb_core::SiteId;
-use gundb_core::tracked::key_blocks::{Block, Entry, Situation};
 use gundb_core::tracked::options::listed;
+use gundb_core::tracked::own_keys::{KeyHolder, is_maintained, position_after_skip, skipped_keys_min};
 use pgrx::pg_sys::Oid;
 use std::collections::BTreeSet;
 
@@ -47,26 +47,7 @@ impl Maintained {
 
     /// Returns true if new rows leave nothing for [`maintain`] to do. Neither the table nor a ledger may have changed.
     pub fn still_holds(&self, table: Oid) -> Result<bool> {
-        let holds = |Keys { sequence, ledger, .. }: &Keys| {
-            let site = run::site()?;
-            if !ledger.is_shared(site) {
-                return Ok(true);
-            }
-            // Bounds can change without a change of the table.
-            if !sequence.is_unchanged() {
-                return Ok(false);
-            }
-            let position = sequence.position()?;
-            if let Some(stride) = sequence.stride {
-                return Ok(stride.has(position) && !stride.keys.is_ending(position));
-            }
-            let situation = Situation { site, position, members: &[], may_give: false, now_ms: run::now_ms() };
-            let ahead =
-                Block { first: position, last: position.saturating_add(ledger.block_keys()).min(sequence.bounds.last) };
-            Ok(ledger.next_entry(&situation).is_none()
-                && sequence.bounds_for(ledger.current(site, position)) == sequence.bounds
-                && !(sequence.is_indexed && sequence.has_rows_ahead(ahead)?))
-        };
+        let holds = |keys: &Keys| is_maintained(keys, run::site()?);
         self.all.iter().try_fold(true, |all, keys| Ok(all && spi::as_table_owner(table, || holds(keys))?))
     }
 }
@@ -76,85 +57,26 @@ pub fn maintain(tracked: &Tracked, turn: Turn) -> Result<Maintained> {
     let (may_give, sites) =
         if let Turn::Worker { may_give, sites } = turn { (may_give, sites) } else { (false, &[][..]) };
     let members = Vec::from_iter(sites.iter().copied().filter(|member| !tracked.declarations.is_apart(member)));
-    let (site, mut is_waiting) = (run::site()?, false);
+    let site = run::site()?;
     // A copy with a new identity counts on as it is until it gets a peer.
     if tracked.declarations.lineage.origin_of(&site).is_none() && !catalog::has_peered()? {
         return Ok(Maintained::default());
     }
+    let holder = KeyHolder {
+        site,
+        may_claim: turn == Turn::Tracking || tracked.declarations.origin == Some(site),
+        may_give,
+        members: &members,
+        interleaved_sites: tracked.options().is_interleaved().then(|| tracked.options().site_count()),
+        schema: tracked.declarations.schema.as_deref().unwrap_or_default(),
+        has_number: tracked.declarations.number.is_some(),
+    };
+    let mut is_waiting = false;
     let all = for_each(tracked, |keys| {
-        // All sites run the migration that adds a sequence, and only one can have its keys.
-        if keys.ledger.claimed() == 0 && turn != Turn::Tracking && tracked.declarations.origin != Some(site) {
-            return keys.sequence.confine(None);
-        }
-        keys.claim(site)?;
-        let (options, schema) = (tracked.options(), tracked.declarations.schema.as_deref().unwrap_or_default());
-        if options.is_interleaved() && keys.to_interleave(site, options.site_count())?.is_some() {
-            // A gift would end the chance, so none is made while this site waits for its number.
-            if tracked.declarations.number.is_none() {
-                return Ok(());
-            }
-            keys.interleave(site, options.site_count(), schema)?;
-        }
-        if keys.ledger.interleaving().is_some() {
-            is_waiting |= !may_give || keys.ledger.has_young_request(site, run::now_ms());
-            if take_turns(keys, site, may_give)? {
-                return Ok(());
-            }
-        }
-        let members = if keys.ledger.interleaving().is_some() { &[] } else { &members[..] };
-        if keys.ledger.is_shared(site) && keys.sequence.is_indexed {
-            // Rows that a site brought along, or that came back after a restore.
-            let first = keys.sequence.position()?;
-            let last = first.saturating_add(keys.ledger.block_keys()).min(keys.sequence.bounds.last);
-            keys.sequence.pass_rows(Block { first, last })?;
-        }
-        let (position, now_ms) = (keys.sequence.position()?, run::now_ms());
-        while let Some(entry) = keys.ledger.next_entry(&Situation { site, position, members, may_give, now_ms }) {
-            keys.append(site, entry)?;
-        }
-        if keys.ledger.is_shared(site) || keys.sequence.bounds.last == 0 {
-            keys.sequence.confine(keys.ledger.current(site, position))?;
-            is_waiting |= !may_give || keys.ledger.has_young_request(site, now_ms);
-        }
+        is_waiting |= holder.maintain(keys)?;
         Ok(())
     })?;
     Ok(Maintained { is_waiting, all })
-}
-
-/// Maintains a sequence whose ledger is interleaved. Returns false if this site counts in blocks all the same.
-fn take_turns(keys: &mut Keys, site: SiteId, may_give: bool) -> Result<bool> {
-    let position = keys.sequence.position()?;
-    let (stride, has_block) = (keys.stride(), !keys.ledger.blocks(site).is_empty());
-    let is_ending = match stride.map(|stride| stride.keys) {
-        Some(all) if position <= all.last => all.is_ending(position),
-        // It has got its block for lack of keys, or else under an earlier release.
-        Some(all) => keys.sequence.greatest_key(Block { first: all.last / 2, last: all.last })?.is_some(),
-        None => false,
-    };
-    let before = keys.sequence.stride.take();
-    match stride.filter(|_| !(is_ending && has_block)) {
-        Some(stride) => keys.sequence.interleave(stride)?,
-        None if keys.sequence.increment != 1 => keys.sequence.count_by(1)?,
-        None => {}
-    }
-    if keys.sequence.stride != before {
-        let sequence = &keys.sequence;
-        let users = if sequence.is_owned { vec![sequence.table] } else { catalog::tables_of_sequence(sequence.oid)? };
-        users.into_iter().for_each(table::invalidate);
-    }
-    if keys.sequence.stride.is_none() {
-        let awaits_number = keys.schema.is_some() && keys.number.is_none() && !has_block;
-        return if awaits_number { keys.sequence.confine(None).map(|()| true) } else { Ok(false) };
-    }
-    let situation = Situation { site, position, members: &[], may_give, now_ms: run::now_ms() };
-    // Otherwise it would give those keys again when it returns to blocks.
-    if let Some(used) = keys.ledger.current(site, position).filter(|block| block.contains(position)) {
-        keys.append(site, Entry::Spent(used))?;
-    }
-    while let Some(entry) = keys.ledger.next_entry(&situation).filter(|entry| is_ending || *entry != Entry::Request) {
-        keys.append(site, entry)?;
-    }
-    Ok(true)
 }
 
 /// Locks the ledgers of a table's sequences if they are free. A transaction that has one may go on to lock the table,
@@ -206,8 +128,7 @@ pub fn are_shared(tracked: &Tracked) -> Result<bool> {
 /// sequences that are `done`, and adds to them.
 pub fn skip_ahead(tracked: &Tracked, done: &mut Vec<Oid>) -> Result<()> {
     for_each(tracked, |Keys { sequence, ledger, .. }| {
-        let (position, in_block) = (sequence.position()?, ledger.block_keys() / 100);
-        let least = sequence.stride.map_or(in_block, |stride| stride.skip(position, in_block));
+        let least = skipped_keys_min(ledger, sequence.stride, sequence.position()?);
         if (ledger.is_shared(run::site()?) || are_changes_sent(tracked)?) && !done.contains(&sequence.oid) {
             skip(sequence, least)?;
             done.push(sequence.oid);
@@ -217,10 +138,11 @@ pub fn skip_ahead(tracked: &Tracked, done: &mut Vec<Oid>) -> Result<()> {
     .map(drop)
 }
 
-/// Skips between once and twice as many values. The distance is random, because one backup may be restored twice.
+/// Skips between once and twice as many values.
 pub fn skip(sequence: &Sequence, least: i64) -> Result<()> {
-    let (position, more) = (sequence.position()?, i64::from(u32::from_be_bytes(random::bytes()?)) % least.max(1));
-    sequence.advance_to(position + (least + more).min(sequence.bounds.last.saturating_sub(position) / 2))
+    let position = sequence.position()?;
+    let random = u32::from_be_bytes(random::bytes()?);
+    sequence.advance_to(position_after_skip(position, sequence.bounds.last, least, random))
 }
 
 /// Returns true if a table's sequence counts in a [range](crate::tracking::keys::ranges), and needs no ledger.

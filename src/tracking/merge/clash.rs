@@ -2,15 +2,16 @@
 //!
 //! Must hold: a clash is judged between rows as their events give them, never by a row that is late. It is not
 //! settled if the author of either row was free of the constraint: the row waits for this site's migration instead.
+//! [`gundb_core::tracked::clash_round`] decides.
 
 use crate::catalog::{self, OutstandingStep, RowEvent, SchemaNote};
-use crate::error::{Result, state};
-use crate::pg::attempt::{AttemptError, LockTimeout, attempt};
+use crate::error::{Failure, Result, state};
+use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::spi;
 use crate::pg::subtransaction::Subtransaction;
 use crate::tracking::capture::appender::Appender;
 use crate::tracking::merge::holders::Holder;
-use crate::tracking::merge::numbers::{Numbers, Offer};
+use crate::tracking::merge::numbers::Numbers;
 use crate::tracking::merge::row::{self, Lack};
 use crate::tracking::merge::target::Triggers;
 use crate::tracking::merge::twins::are_twins;
@@ -24,21 +25,13 @@ use crate::tracking::table::declarations::{Declarations, own_sites};
 use crate::tracking::table::row_text::Row;
 use crate::tracking::table::row_versions::tid_of;
 use gundb_core::Json;
-use gundb_core::tracked::{CLASH, CLOSES, Claim, Concession, FirstStep, Patch, Settlement, UPDATED, UniqueColumn};
+use gundb_core::tracked::clash_round::{
+    self, Claimant, ClashingTable, ConstrainedColumn, FreeNumber, IndexKind, Offer, Pair, Settled, Trial,
+};
+use gundb_core::tracked::{CLASH, CLOSES, Patch, Settlement, UPDATED, UniqueColumn};
 use pgrx::pg_sys::ItemPointerData;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
-
-/// Two rows with one unique value.
-struct Pair {
-    /// The claim of the row that gives way.
-    claim: Claim,
-    loser: String,
-    winner: String,
-    constraint: usize,
-    /// Key of the one that is not in the table with that value.
-    waiting: String,
-}
 
 /// Settles clashes of rows that wait for unique values, and which this transaction has locked. Returns the keys that
 /// gave way; their rows are yet to be written.
@@ -50,17 +43,13 @@ pub fn settle(histories: &Histories, blocked: &BTreeSet<String>) -> Result<BTree
     let tracked = histories.tracked;
     let mut numbers = Numbers::of(tracked)?;
     let clashes = attempt(LockTimeout::Short, || confirmed(tracked, blocked, find(histories, blocked, &mut numbers)?))?;
-    let (mut yielded, mut events, mut harmless) = (BTreeSet::new(), Vec::new(), Vec::new());
-    for pair in pairs(histories, clashes.unwrap_or_default())? {
-        if yielded.contains(&pair.loser) || yielded.contains(&pair.winner) {
-            continue;
-        }
-        let Some(settlement) = mildest(histories, &pair, &mut numbers)? else { continue };
-        if tracked.declarations.choices().clash == Some(FirstStep::Delete)
-            || settlement.concession == Concession::Remove && are_twins(histories, &pair.loser, &pair.winner)?
-        {
-            harmless.push(pair.loser.clone());
-        }
+    let pairs = pairs(histories, clashes.unwrap_or_default())?;
+    let settled = clash_round::settle(&mut Round { histories, numbers }, pairs, tracked.declarations.choices().clash)?;
+    let mut yielded = BTreeSet::new();
+    let mut events = Vec::new();
+    let mut harmless = Vec::new();
+    for Settled { pair, settlement, is_harmless } in settled {
+        harmless.extend(is_harmless.then(|| pair.loser.clone()));
         let id = Some(settlement.id);
         let (kind, data, clash) = settlement.event(&tracked.constraints[pair.constraint].name, &pair.winner);
         let event = RowEvent { id, ..RowEvent::new(kind, pair.loser.clone(), Json::Object(data).to_string()) };
@@ -77,8 +66,7 @@ pub fn settle(histories: &Histories, blocked: &BTreeSet<String>) -> Result<BTree
     Ok(yielded)
 }
 
-/// Decides which row of each clash gives way. The earliest comes first, so that renumbered rows keep their order, and
-/// sites with the same events choose the same numbers.
+/// Reads the claims of the rows in each clash. Returns the pairs of which one row gives way.
 fn pairs(histories: &Histories, clashes: Vec<(String, Holder)>) -> Result<Vec<Pair>> {
     // A constraint that this site has added counts as new only once it is declared.
     first_values::amend(&*first_values::reread(histories.tracked)?)?;
@@ -88,53 +76,68 @@ fn pairs(histories: &Histories, clashes: Vec<(String, Holder)>) -> Result<Vec<Pa
     let mut pairs = Vec::new();
     for (waiting, Holder { constraint, key: holder, foreign, .. }) in clashes {
         let columns = columns(histories.tracked, constraint, None)?;
-        let claim =
-            |key: String| -> Result<_> { Ok((histories.of(&key)?.row().and_then(|row| row.claim(&columns)), key)) };
-        // Between scopes the row that is there stays, since a time can be forged, and its key is not told.
-        let mut claims =
-            [claim(waiting.clone())?, if foreign.is_some() { (None, String::new()) } else { claim(holder)? }];
-        claims.sort();
+        let claimant = |key: String| -> Result<_> {
+            Ok(Claimant { claim: histories.of(&key)?.row().and_then(|row| row.claim(&columns)), key })
+        };
+        let waiting = claimant(waiting)?;
+        let holder = foreign.is_none().then(|| claimant(holder)).transpose()?;
         let declared = histories.tracked.declared_constraint(constraint)?;
-        let mut authors = claims.iter().filter_map(|(claim, _)| Some(claim.as_ref()?.since.site));
-        if authors.any(|author| !own.contains(&author) && layouts.is_free_of(author, &declared)) {
-            continue;
-        }
-        let [(_, winner), (Some(claim), loser)] = claims else { continue };
-        pairs.push(Pair { claim, loser, winner, constraint, waiting });
+        let is_free = |author| !own.contains(&author) && layouts.is_free_of(author, &declared);
+        pairs.extend(Pair::of(constraint, waiting, holder, is_free));
     }
-    pairs.sort_by_key(|pair| pair.claim);
     Ok(pairs)
 }
 
-/// Returns the mildest settlement that the table allows. None if that cannot be told now: a row is never deleted
-/// because of a lock, or because its sequence waits for keys.
-fn mildest(histories: &Histories, pair: &Pair, numbers: &mut Numbers) -> Result<Option<Settlement>> {
-    let tracked = histories.tracked;
-    let next = match numbers.offer(tracked, pair.constraint, &pair.waiting)? {
-        Offer::Number { column, value } => Some((tracked.columns[column].place, value)),
-        Offer::Nothing => None,
-        Offer::Later => return Ok(None),
-    };
-    let (columns, history) = (columns(tracked, pair.constraint, next)?, histories.of(&pair.loser)?);
-    let is_tied = |group: &Vec<String>| columns.iter().any(|column| group.contains(&column.name));
-    let settlements = history.settlements_from(
-        tracked.declarations.choices().clash,
-        &columns,
-        &tracked.groups().find(is_tied).unwrap_or_default(),
-    );
-    histories.check()?;
-    for settlement in settlements {
-        match try_out(tracked, &pair.loser, &history, &settlement)? {
-            Err(why) if why.sqlstate.as_bytes() == state::LOCK_NOT_AVAILABLE => break,
-            Err(_) => continue,
-            Ok(()) => {}
-        }
-        if matches!(settlement.concession, Concession::Replace(_, Json::Number(_))) {
-            numbers.take(pair.constraint, &pair.waiting);
-        }
-        return Ok(Some(settlement));
+/// A table during one round of settlements.
+struct Round<'a> {
+    histories: &'a Histories<'a>,
+    numbers: Numbers,
+}
+
+impl<'a> ClashingTable for Round<'a> {
+    type History = History<'a>;
+    type Error = Failure;
+
+    fn offer(&mut self, pair: &Pair) -> Result<Offer> {
+        self.numbers.offer(self.histories.tracked, pair.constraint, &pair.waiting)
     }
-    Ok(None)
+
+    fn take_offer(&mut self, pair: &Pair) {
+        self.numbers.in_series.take(pair.constraint, &pair.waiting);
+    }
+
+    fn settlements(&self, pair: &Pair, free: Option<FreeNumber>) -> Result<(History<'a>, Vec<Settlement>)> {
+        let tracked = self.histories.tracked;
+        let columns = columns(tracked, pair.constraint, free)?;
+        let history = self.histories.of(&pair.loser)?;
+        let is_tied = |group: &Vec<String>| columns.iter().any(|column| group.contains(&column.name));
+        let tied = tracked.groups().find(is_tied).unwrap_or_default();
+        let settlements = history.settlements_from(tracked.declarations.choices().clash, &columns, &tied);
+        self.histories.check().map(|()| (history, settlements))
+    }
+
+    fn try_out(&self, key: &str, history: &History, column: &str, value: &Json) -> Result<Trial> {
+        let mut patches = history.patches(|_| true).unwrap_or_default();
+        patches.insert(column, Patch::Set(Cow::Borrowed(value)));
+        let checked = attempt(LockTimeout::Short, || {
+            with_writer(self.histories.tracked, Triggers::None, |writer| {
+                let key_row = writer.key_row(key)?;
+                writer.find(&key_row)?;
+                let row = row::patched(writer, &key_row, &patches)?;
+                writer.stage(&row)?;
+                writer.check()
+            })
+        })?;
+        Ok(match checked {
+            Ok(()) => Trial::Accepted,
+            Err(why) if why.sqlstate.as_bytes() == state::LOCK_NOT_AVAILABLE => Trial::Locked,
+            Err(_) => Trial::Refused,
+        })
+    }
+
+    fn are_twins(&self, pair: &Pair) -> Result<bool> {
+        are_twins(self.histories, &pair.loser, &pair.winner)
+    }
 }
 
 /// Returns pairs of rows that clash, and counts the numbers that are in use. Only the table's indexes can tell, so the
@@ -218,44 +221,23 @@ fn confirmed(
     })
 }
 
-/// Returns the columns of a constraint in which a row can give way. References to other rows come last. `next` is the
-/// position of the column that may be renumbered, and a free number.
-pub fn columns(tracked: &Tracked, constraint: usize, next: Option<(usize, i64)>) -> Result<Vec<UniqueColumn>> {
-    let (places, index) = (&tracked.constraints[constraint].places, tracked.unique_index(constraint)?);
+/// Returns the columns of a constraint in which a row can give way.
+pub fn columns(tracked: &Tracked, constraint: usize, free: Option<FreeNumber>) -> Result<Vec<UniqueColumn>> {
+    let places = &tracked.constraints[constraint].places;
+    let index = tracked.unique_index(constraint)?;
     let references = tracked.references();
-    let mut columns = tracked.value_columns().filter(|column| places.contains(&column.place)).collect::<Vec<_>>();
-    columns.sort_by_key(|column| references.contains(&column.place));
-    let described = |column: &Column| {
-        let is_scope = tracked.scope_column().is_some_and(|scope| scope.place == column.place);
-        let is_in_key = index.key.contains(&column.place) && !is_scope;
-        let may_be_marked = is_in_key && !index.is_exclusion && !references.contains(&column.place);
-        UniqueColumn {
-            name: column.property.clone(),
-            may_be_null: is_in_key && !column.is_not_null && !index.nulls_clash,
-            marked_length_max: column.characters_max.filter(|_| may_be_marked),
-            next_number: next.filter(|(place, _)| *place == column.place && !is_scope).map(|(_, number)| number),
-        }
+    let described = |column: &Column| ConstrainedColumn {
+        property: column.property.clone(),
+        is_in_index_key: index.key.contains(&column.place),
+        is_scope: tracked.scope_column().is_some_and(|scope| scope.place == column.place),
+        is_reference: references.contains(&column.place),
+        is_not_null: column.is_not_null,
+        characters_max: column.characters_max,
+        free_number: free.filter(|free| free.place == column.place).map(|free| free.value),
     };
-    Ok(columns.into_iter().map(described).collect())
-}
-
-/// Returns the error with which the table's types and checks refuse a row after it has given way, if they do.
-fn try_out(
-    tracked: &Tracked,
-    key: &str,
-    history: &History,
-    settlement: &Settlement,
-) -> Result<core::result::Result<(), AttemptError>> {
-    let Concession::Replace(property, value) = &settlement.concession else { return Ok(Ok(())) };
-    let mut patches = history.patches(|_| true).unwrap_or_default();
-    patches.insert(property, Patch::Set(Cow::Borrowed(value)));
-    attempt(LockTimeout::Short, || {
-        with_writer(tracked, Triggers::None, |writer| {
-            let key_row = writer.key_row(key)?;
-            writer.find(&key_row)?;
-            let row = row::patched(writer, &key_row, &patches)?;
-            writer.stage(&row)?;
-            writer.check()
-        })
-    })
+    let columns = tracked.value_columns().filter(|column| places.contains(&column.place)).map(described).collect();
+    Ok(clash_round::unique_columns(
+        columns,
+        IndexKind { is_exclusion: index.is_exclusion, nulls_clash: index.nulls_clash },
+    ))
 }

@@ -1,7 +1,5 @@
-//! Free numbers for rows whose integers clash.
-//!
-//! A *series* is the rows that agree in all columns of a unique index but its numbered one, such as the items of one
-//! list. It is known by the key of its row with the greatest number.
+//! Reads free numbers for rows whose integers clash, from sequences and from the series of
+//! [`gundb_core::tracked::renumbering`].
 
 use crate::catalog::{self, Sequence};
 use crate::error::Result;
@@ -11,24 +9,16 @@ use crate::tracking::merge::writer::Writer;
 use crate::tracking::table::Tracked;
 use crate::tracking::table::constraints::UniqueIndex;
 use crate::tracking::table::row_text::Row;
-use gundb_core::tracked::names::{is_named_like_number, is_named_like_reference};
-use gundb_core::tracked::{self, FirstStep};
+use gundb_core::tracked;
+use gundb_core::tracked::clash_round::{FreeNumber, Offer};
+use gundb_core::tracked::renumbering::{IndexedInteger, NumberedIndex, SeriesNumbers};
 use std::collections::BTreeMap;
-
-/// Endings of names whose values may have no gaps, and yet stand for something: the first users, or the last years.
-const THINGS: [&str; 14] = [
-    "user", "member", "owner", "person", "account", "role", "group", "team", "year", "quarter", "month", "week", "day",
-    "hour",
-];
 
 /// The numbers of one round of settlements.
 pub struct Numbers {
     /// Numbered columns by their constraints.
     columns: BTreeMap<usize, Numbered>,
-    /// The series of each waiting row, by constraint and key.
-    series: BTreeMap<(usize, String), String>,
-    /// The greatest number that is in use, by constraint and series.
-    greatest: BTreeMap<(usize, String), i64>,
+    pub in_series: SeriesNumbers,
 }
 
 /// The column of a unique index that gets a new number in a clash.
@@ -41,47 +31,32 @@ struct Numbered {
 }
 
 impl Numbered {
-    /// Returns the column of an index that is a running number. Among several columns that takes evidence: any other
-    /// integer may refer to something, and another number would refer to something else.
+    /// Returns the column of an index that is a running number.
     fn choose(tracked: &Tracked, index: &UniqueIndex, sequences: &[Sequence]) -> Result<Option<Numbered>> {
         let references = tracked.references();
         let table = catalog::qualified_name(tracked.table)?.table;
-        let name = |numbered: &Numbered| &tracked.columns[numbered.column].name;
-        let candidate = |&(at, place): &(usize, usize)| {
+        let sequence_of = |name: &str| sequences.iter().find(|sequence| sequence.column == name);
+        let integer = |&(at, place): &(usize, usize)| {
             let column = tracked.columns.iter().position(|column| column.place == place)?;
-            let sequence = sequences.iter().find(|sequence| sequence.column == tracked.columns[column].name).cloned();
-            (!references.contains(&place) && !tracked.key.contains(&column)).then_some(Numbered {
+            let name = &tracked.columns[column].name;
+            Some(IndexedInteger {
+                name,
                 column,
                 at,
-                sequence,
+                has_sequence: sequence_of(name).is_some(),
+                is_reference: references.contains(&place),
+                is_in_key: tracked.key.contains(&column),
             })
         };
-        let evidence = |one: &Numbered| {
-            (one.sequence.is_some(), is_named_like_number(&table, name(one)), !is_named_like_reference(name(one)))
+        let described = NumberedIndex {
+            table: &table,
+            first_step: tracked.declarations.choices().clash,
+            width: index.width,
+            integers: index.integers.iter().filter_map(integer).collect(),
         };
-        let Some(best) = index.integers.iter().filter_map(candidate).max_by_key(|one| (evidence(one), one.at)) else {
-            return Ok(None);
-        };
-        let (has_sequence, has_name, may_be_number) = evidence(&best);
-        let is_thing = THINGS.iter().any(|thing| name(&best).to_lowercase().ends_with(thing));
-        let has_no_gaps = || catalog::runs_without_gaps(tracked.table, index.oid, best.at);
-        let is_number = has_sequence
-            || has_name
-            || tracked.declarations.choices().clash == Some(FirstStep::Renumber)
-            || may_be_number && (index.width == 1 || !is_thing && has_no_gaps()?);
-        Ok(is_number.then_some(best))
+        let chosen = described.running_number(|one| catalog::runs_without_gaps(tracked.table, index.oid, one.at))?;
+        Ok(chosen.map(|one| Numbered { column: one.column, at: one.at, sequence: sequence_of(one.name).cloned() }))
     }
-}
-
-/// The number that a row can get.
-pub enum Offer {
-    Number {
-        column: usize,
-        value: i64,
-    },
-    Nothing,
-    /// The column's sequence has no value now.
-    Later,
 }
 
 impl Numbers {
@@ -93,7 +68,7 @@ impl Numbers {
             let chosen = Numbered::choose(tracked, tracked.unique_index(constraint)?, &sequences)?;
             columns.extend(chosen.map(|numbered| (constraint, numbered)));
         }
-        Ok(Numbers { columns, series: BTreeMap::new(), greatest: BTreeMap::new() })
+        Ok(Numbers { columns, in_series: SeriesNumbers::default() })
     }
 
     /// Counts the numbers of a row that waits, which the writer has staged, and those of the other rows of its series.
@@ -102,39 +77,25 @@ impl Numbers {
             let Some(last) = writer.last_in_series(constraint, numbered.at)? else { continue };
             // SAFETY: a row of the table.
             let series = unsafe { writer.content.key(&last)? };
-            let greatest = self.greatest.entry((constraint, series.clone())).or_insert(i64::MIN);
             for row in [&last, row] {
                 let value = row.value(&writer.tracked.columns[numbered.column]);
                 // SAFETY: a value of the column.
                 let value = unsafe { writer.content.parsed(numbered.column, value)? };
-                *greatest = tracked::number(&value).and_then(|value| value.to_i64()).unwrap_or(i64::MIN).max(*greatest);
+                let number = tracked::number(&value).and_then(|value| value.to_i64());
+                self.in_series.count(constraint, key, &series, number);
             }
-            self.series.insert((constraint, key.to_owned()), series);
         }
         Ok(())
     }
 
     /// Returns a number for either row of a clash, given the key of the one that waits.
-    pub fn offer(&mut self, tracked: &Tracked, constraint: usize, key: &str) -> Result<Offer> {
+    pub fn offer(&self, tracked: &Tracked, constraint: usize, key: &str) -> Result<Offer> {
         let Some(Numbered { column, sequence, .. }) = self.columns.get(&constraint) else { return Ok(Offer::Nothing) };
-        let column = *column;
+        let offer = |value| Offer::Number(FreeNumber { place: tracked.columns[*column].place, value });
         if let Some(sequence) = sequence {
             let next = attempt(LockTimeout::Short, || spi::as_table_owner(tracked.table, || sequence.next()))?;
-            return Ok(next.map_or(Offer::Later, |value| Offer::Number { column, value }));
+            return Ok(next.map_or(Offer::Later, offer));
         }
-        let next = self.greatest_mut(constraint, key).and_then(|greatest| greatest.checked_add(1));
-        Ok(next.map_or(Offer::Nothing, |value| Offer::Number { column, value }))
-    }
-
-    /// Records that a row has got the number that was offered.
-    pub fn take(&mut self, constraint: usize, key: &str) {
-        if let Some(greatest) = self.greatest_mut(constraint, key) {
-            *greatest += 1;
-        }
-    }
-
-    fn greatest_mut(&mut self, constraint: usize, key: &str) -> Option<&mut i64> {
-        let series = self.series.get(&(constraint, key.to_owned()))?;
-        self.greatest.get_mut(&(constraint, series.clone()))
+        Ok(self.in_series.free(constraint, key).map_or(Offer::Nothing, offer))
     }
 }

@@ -1,58 +1,62 @@
-//! Two rows of a clash that differ only in a key which their sites have made up. Deleting one of them loses nothing.
+//! The facts by which [`gundb_core::tracked::twins`] tells that deleting one row of a clash loses nothing.
 //!
-//! Must hold: in doubt, rows are no twins. A child that arrives later for the deleted row is told as an orphan,
-//! and a change of that row as a clash.
+//! A child that arrives later for the deleted row is told as an orphan, and a change of that row as a clash.
 
 use crate::catalog;
-use crate::error::Result;
+use crate::error::{Failure, Result};
 use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::scan::EventScan;
 use crate::pg::spi;
 use crate::tracking::past::forget::values_of_key;
-use crate::tracking::past::histories::Histories;
+use crate::tracking::past::histories::{Histories, History};
 use crate::tracking::table::Tracked;
-use crate::tracking::table::column::Column;
-use gundb_core::tracked::names::is_counter;
+use crate::view::contexts::Contexts;
+use gundb_core::tracked::twins::{self, TwinColumns, TwinFacts};
 use pgrx::pg_sys;
 
 /// Returns true if the row with the first key says nothing that the other does not, and no row refers to it.
 pub fn are_twins(histories: &Histories, loser: &str, winner: &str) -> Result<bool> {
     let tracked = histories.tracked;
-    // Two equal counts are two additions, and no event has the values of an excluded column.
-    let adds_up = |column: &Column| column.is_sum || column.is_crdt || is_counter(&column.name);
-    if winner.is_empty() || tracked.value_columns().any(adds_up) || !tracked.declarations.choices().exclude.is_empty() {
-        return Ok(false);
+    let columns = TwinColumns {
+        key: tracked.key.iter().map(|number| tracked.columns[*number].property.as_str()).collect(),
+        names: tracked.value_columns().map(|column| column.name.as_str()).collect(),
+        has_merging: tracked.value_columns().any(|column| column.is_sum || column.is_crdt),
+        has_excluded: !tracked.declarations.choices().exclude.is_empty(),
+    };
+    twins::are_twins(&Rows(histories), &columns, loser, winner)
+}
+
+struct Rows<'a>(&'a Histories<'a>);
+
+impl TwinFacts for Rows<'_> {
+    type Causality = Contexts;
+    type Error = Failure;
+
+    fn history(&self, key: &str) -> Result<History<'_>> {
+        self.0.of(key)
     }
-    let (of_loser, of_winner) = (histories.of(loser)?, histories.of(winner)?);
-    let Some((one, other)) = of_loser.row().zip(of_winner.row()) else { return Ok(false) };
-    let key = Vec::from_iter(tracked.key.iter().map(|number| tracked.columns[*number].property.as_str()));
-    let mut properties = one.cells.keys().chain(other.cells.keys()).filter(|property| !key.contains(property));
-    let are_equal = properties.all(|property| {
-        one.cells.get(property).map(|cell| cell.value()) == other.cells.get(property).map(|cell| cell.value())
-    });
-    Ok(are_equal
-        && has_made_up_key(tracked)?
-        && !has_come_with_more(histories, loser)?
-        && !attempt(LockTimeout::Short, || has_children(tracked, loser))?.unwrap_or(true))
-}
 
-/// Returns false if the key says something about a row, as a person's number or a date does.
-fn has_made_up_key(tracked: &Tracked) -> Result<bool> {
-    let [only] = tracked.key[..] else { return Ok(false) };
-    let column = &tracked.columns[only];
-    Ok(!tracked.references().contains(&column.place)
-        && (column.base.0 == pg_sys::UUIDOID
-            || catalog::sequences_of(tracked.table)?.iter().any(|sequence| sequence.column == column.name)))
-}
+    fn has_made_up_key(&self) -> Result<bool> {
+        let tracked = self.0.tracked;
+        let [only] = tracked.key[..] else { return Ok(false) };
+        let column = &tracked.columns[only];
+        Ok(!tracked.references().contains(&column.place)
+            && (column.base.0 == pg_sys::UUIDOID
+                || catalog::sequences_of(tracked.table)?.iter().any(|sequence| sequence.column == column.name)))
+    }
 
-/// Returns true if a transaction of a row may have written other tables, as a payment beside the row that marks it.
-fn has_come_with_more(histories: &Histories, key: &str) -> Result<bool> {
-    let mut has_more = histories.tracked.scoping().is_some();
-    histories.walk(EventScan::Key { index: histories.by_key, key }, |event| {
-        has_more = has_more || catalog::span(&event.mark.site, event.xact)?.is_some();
-        Ok(())
-    })?;
-    Ok(has_more)
+    fn has_come_with_more(&self, key: &str) -> Result<bool> {
+        let mut has_more = self.0.tracked.scoping().is_some();
+        self.0.walk(EventScan::Key { index: self.0.by_key, key }, |event| {
+            has_more = has_more || catalog::span(&event.mark.site, event.xact)?.is_some();
+            Ok(())
+        })?;
+        Ok(has_more)
+    }
+
+    fn has_children(&self, key: &str) -> Result<Option<bool>> {
+        Ok(attempt(LockTimeout::Short, || has_children(self.0.tracked, key))?.ok())
+    }
 }
 
 fn has_children(tracked: &Tracked, key: &str) -> Result<bool> {

@@ -3,6 +3,7 @@
 //! Invariants: only an entry of the author is ever returned for running. A step's id is the hash of its head, which
 //! names the step before it, so no other site can change the ancestors of a step.
 
+pub mod duty;
 pub mod lists;
 mod moment;
 pub mod objects;

@@ -15,6 +15,8 @@
 //! | `moves` | rows that change their key or scope |
 //! | `breach` | rows that break a declared rule, and are accepted |
 //! | `clash` | two rows with one unique value: which gives way, and how |
+//! | `clash_round` | the clashes of a table, one after the other |
+//! | `renumbering`, `twins` | the column that gets a new number in a clash; rows of which one can go without a loss |
 //! | `cut` | cuts of the history, and the rows that they carry |
 //! | `carry` | the carried row of a key; the changes that count under a cut |
 //! | `slip` | slips in events that no table has written |
@@ -24,7 +26,10 @@
 //! | `stage` | the columns of a table that joins |
 //! | `lineage` | sites that share a table, and those that began it apart |
 //! | `key_blocks` | the share of each site in the values of a sequence |
+//! | `key_entries` | the entries that count in the ledger of those shares |
+//! | `own_keys` | the keys that a site's sequence may give now |
 //! | `numbering` | the number of each site, and the keys and ranges that follow from it |
+//! | `old_stream`, `holdover` | a table gains scopes: the scope of a former row, and of an event that arrives later |
 //! | `names` | guesses from the names of tables and columns |
 //! | `options` | the options of a table |
 //! | `schema` | the site that begins the tables of a schema, and the step for each table |
@@ -33,25 +38,32 @@ mod breach;
 mod carry;
 mod change;
 mod clash;
+pub mod clash_round;
 mod conflict;
 mod cut;
 pub mod draws;
 mod history;
+pub mod holdover;
 pub mod key_blocks;
+pub mod key_entries;
 mod layout;
 mod lineage;
 mod loss;
 mod moves;
 pub mod names;
 pub mod numbering;
+pub mod old_stream;
 pub mod options;
 mod overlap;
 mod overwrite;
+pub mod own_keys;
+pub mod renumbering;
 mod row;
 pub mod schema;
 pub mod scope;
 mod slip;
 mod stage;
+pub mod twins;
 mod unique;
 
 pub use breach::Breaches;

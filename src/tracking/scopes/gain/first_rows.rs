@@ -20,7 +20,7 @@ use uuid::Uuid;
 /// Appends the rows that the covered events give. A restored hub names the scopes that it has got back, which have
 /// their first rows already. Returns the keys of leftovers.
 pub fn append(tracked: &Tracked, Gained { covered, at }: &Gained, returned: &[Part]) -> Result<Vec<String>> {
-    let mut search = Search::among(returned.to_vec());
+    let search = Search::among(returned.to_vec());
     let (family, mut appenders) = (Family::of(tracked)?, Appenders::new());
     let (releases, mut leftovers) = (family.as_ref().map(|it| Releases::of(tracked, it)).transpose()?, Vec::new());
     with_histories(&tracked.with_part(Part::Own), Visibility::Latest, |old| {

@@ -49,7 +49,7 @@ pub fn unswitched_peer(tracked: &Tracked, links: &[LinkFilters]) -> Option<Strin
 pub fn count_unsent(tracked: &Tracked) -> Result<u64> {
     let Some(gained) = tracked.declarations.gained() else { return Ok(0) };
     let (peers, mut count) = (spi::as_owner(catalog::held_by_peers)?, 0);
-    let mut search = Search::among(tracked.parts()?.into_iter().map(|part| part.part).collect());
+    let search = Search::among(tracked.parts()?.into_iter().map(|part| part.part).collect());
     with_histories(&tracked.with_part(Part::Own), Visibility::Latest, |old| {
         late::held(tracked)?.iter().try_for_each(|Dot { site, stream, lane, .. }| {
             let clocks = peers.iter().filter(|peer| peer.site != Some(site)).map(|peer| &peer.holds);
