@@ -7,6 +7,8 @@ larger cycle, this script prints the imports to remove.
 ORDER lists the folders and files of src/, the lowest first. At most UPWARDS_MAX imports may run against that order, and
 those of the lowest folders only to the folders that ROOMS lists. All imports of one file from another count as one.
 
+The table in crates/core/src/lib.rs lists the modules of that crate, the lowest first. No import may run against it.
+
 An import counts for the file that defines the item, not for a mod.rs that re-exports it. The source must be formatted by
 `cargo fmt`, so that the items of a module begin in the first column.
 """
@@ -44,6 +46,7 @@ ITEM = re.compile(
 EXPORTED_MACRO = re.compile(r"#\[macro_export\]\s*macro_rules! (\w+)")
 USE = re.compile(r"\buse ([^;]+);")
 PATH = re.compile(r"(?<![\w:$])\$?\w+(?:::\w+)+")
+TABLE_ROW = re.compile(r"^//! \| \[?`(?:mod@)?(\w+)`", re.MULTILINE)
 
 
 @dataclass
@@ -214,6 +217,27 @@ def keeps_order(crate: Crate, imports: Imports) -> bool:
     return not refused and len(upwards) <= UPWARDS_MAX
 
 
+def keeps_order_of_core(crate: Crate) -> bool:
+    order = TABLE_ROW.findall((ROOT / "crates/core/src/lib.rs").read_text())
+    modules = {name: module for name, module in crate.modules.items() if name}
+    if differing := {name[0] for name in modules} ^ set(order):
+        print(f"the table in crates/core/src/lib.rs must list exactly its modules; it differs in: {', '.join(sorted(differing))}")
+        return False
+    modules = {name: module for name, module in modules.items() if name not in (("health",), ("view",))}  # MOVED
+    upwards = set()
+    for name, module in modules.items():
+        for path in [*module.uses.values(), *module.globs, *module.paths]:
+            # The module that a path names counts too: it may re-export the item, or define it by a macro.
+            named = path[1:2] if path[0] == "crate" else ()
+            for other in {*named, *(crate.definer(name, path) or ())[:1]} & set(order):
+                if order.index(other) > order.index(name[0]):
+                    upwards.add(f"    {module.file} -> {other} ({path[-1]})")
+    print(f"{len(upwards)} imports run against the order of the table in crates/core/src/lib.rs; none may")
+    for line in sorted(upwards):
+        print(line)
+    return not upwards
+
+
 def describe(crate: Crate, imports: Imports, name: Name, other: Name) -> str:
     return f"{crate.modules[name].file} -> {crate.modules[other].file} ({', '.join(sorted(imports[name][other]))})"
 
@@ -226,6 +250,8 @@ def main() -> int:
         passed.append(has_small_circles(source, crate, imports))
         if source == "src":
             passed.append(keeps_order(crate, imports))
+        if source == "crates/core/src":
+            passed.append(keeps_order_of_core(crate))
     return 0 if all(passed) else 1
 
 

@@ -18,9 +18,9 @@ use crate::clock::Clock;
 use crate::context::Epoch;
 use crate::event::{Event, Transaction, TransactionId};
 use crate::hlc::Hlc;
+use crate::hole::Hole;
 use crate::id::{Dot, Lane, Run, Seq, SiteId, StreamId};
 use crate::json::Limits;
-use crate::retention::Hole;
 
 pub use blocked::BlockedTransactions;
 pub use judge::{Judge, Judging, SoFar, Waiter};

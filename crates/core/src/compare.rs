@@ -15,8 +15,8 @@ use uuid::Uuid;
 
 use crate::clock::Clock;
 use crate::digest::{RowsDigest, digest};
+use crate::hole::{Hole, dropped_by};
 use crate::id::{Dot, Seq, StreamId};
-use crate::retention::{Hole, dropped_by};
 
 /// Number of parts into which a range that differs is split.
 const PARTS: usize = 16;

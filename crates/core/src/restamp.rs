@@ -15,7 +15,7 @@ use crate::context::{Epoch, EpochRecord};
 use crate::event::{Event, Transaction, TransactionId};
 use crate::hlc::Hlc;
 use crate::id::{Dot, Lane, Run, SiteId, StreamId};
-use crate::quantity::quantity;
+pub use crate::milliseconds::duration_text; // MOVED
 
 /// Maximum distance ahead of the wall clock, in milliseconds, at which a waiting stamp is accepted without explicit
 /// permission: a day.
@@ -30,16 +30,8 @@ pub fn ahead_ms(stamp: Hlc, now_ms: u64) -> u64 {
 /// when no gundb existed. All events would count as ahead, and lose their times for good.
 pub fn unset_clock(now_ms: u64) -> Option<(String, &'static str)> {
     const YEAR_2025_MS: u64 = 1_735_689_600_000;
-    let message = format!("cannot restamp while the system clock says {}", crate::report::time_text(now_ms));
+    let message = format!("cannot restamp while the system clock says {}", crate::milliseconds::time_text(now_ms));
     (now_ms < YEAR_2025_MS).then_some((message, "Set the system clock. The events probably have the right times."))
-}
-
-/// Formats a duration for people, in the largest unit of which there are at least two: `3 years`, `36 hours`.
-pub fn duration_text(ms: u64) -> String {
-    const UNITS: [(&str, u64); 4] = [("years", 31_557_600), ("days", 86_400), ("hours", 3_600), ("minutes", 60)];
-    let seconds = ms / 1_000;
-    let unit = UNITS.into_iter().find(|(_, length)| seconds >= 2 * length);
-    unit.map_or_else(|| quantity(seconds, "second"), |(name, length)| format!("{} {name}", seconds / length))
 }
 
 /// Waiting transactions whose stamps are too far ahead to be accepted without explicit permission.
@@ -285,11 +277,5 @@ mod tests {
             |force| dismissible(waiting, force).into_iter().map(|((_, run), since)| (run, since)).collect::<Vec<_>>();
         assert_eq!(runs(false), [(run(1), stamp(10))]);
         assert_eq!(runs(true), [(run(1), stamp(10)), (run(2), stamp(30))]);
-    }
-
-    #[test]
-    fn durations_use_the_largest_unit_that_fits_twice() {
-        let told = [YEAR * 3, YEAR, 36 * 3_600_000, 3_600_000, 119_999, 0].map(duration_text);
-        assert_eq!(told, ["3 years", "365 days", "36 hours", "60 minutes", "119 seconds", "0 seconds"]);
     }
 }

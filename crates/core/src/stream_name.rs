@@ -5,10 +5,16 @@
 
 use std::fmt;
 use std::str::FromStr;
+use std::sync::LazyLock;
 
 use crate::event::Event;
 use crate::id::StreamId;
-use crate::sync::filter::{SYSTEM_STREAM, system_stream};
+
+/// The system stream: the definitions of streams, types and sites.
+pub const SYSTEM_STREAM: &str = "gundb";
+
+/// The stream of a schema's dumps and steps. Unlike the system stream, filters can leave it out.
+pub const SCHEMA_STREAM: &str = "gundb_schema";
 
 /// Type of the events in the system stream that declare a stream. Their key is the stream's name.
 pub const STREAM_DECLARED: &str = "StreamDeclared";
@@ -101,6 +107,17 @@ impl fmt::Display for StreamName {
 /// Returns the first half of a name that could be a scope's, such as `patient` of `patient/north`.
 pub fn group_of(stream: &str) -> Option<&str> {
     stream.split_once('/').filter(|(_, value)| !value.contains('/')).map(|(group, _)| group)
+}
+
+/// Returns the id of the system stream.
+pub fn system_stream() -> StreamId {
+    static ID: LazyLock<StreamId> = LazyLock::new(|| StreamId::of_name(SYSTEM_STREAM));
+    *ID
+}
+
+/// Returns true for the streams of definitions, whose events are never dropped or forgotten.
+pub fn is_permanent(stream: StreamId) -> bool {
+    stream == system_stream() || stream == StreamId::of_name(SCHEMA_STREAM)
 }
 
 #[cfg(test)]

@@ -7,8 +7,9 @@ use std::path::Path;
 use std::process::Command;
 
 use gundb_core::fold::{Contexts, EventPosition, FoldEvent, FoldValue};
+use gundb_core::path::EventView;
 use gundb_core::view::shared::{Content, SharedView, SharedViews, Verdict};
-use gundb_core::view::{Definition, EventView, Folder, Reading, Settings, View};
+use gundb_core::view::{Definition, Folder, Reading, Settings, View};
 use gundb_core::{Json, Limits, SiteId, StreamId};
 use uuid::Uuid;
 

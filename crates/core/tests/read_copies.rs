@@ -7,8 +7,9 @@ use std::convert::Infallible;
 
 use crate::world::{Chance, World};
 use gundb_core::fold::*;
+use gundb_core::path::EventView;
 use gundb_core::tracked::{ADD, CLASH, Change, Clash, DELETED, History, INSERTED, SEEN, UPDATED, YIELDED};
-use gundb_core::view::{Batch, EventView, Folder, Lookup, ReadEvent, Update, View, as_one};
+use gundb_core::view::{Batch, Folder, Lookup, ReadEvent, Update, View, as_one};
 use gundb_core::*;
 use serde_json::{Value, json};
 use uuid::Uuid;

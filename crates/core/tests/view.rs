@@ -3,7 +3,7 @@
 
 use crate::strategies::{cases, site};
 use gundb_core::fold::*;
-use gundb_core::view::PathSegment;
+use gundb_core::path::{EventView, Path, PathSegment, Root};
 use gundb_core::view::*;
 use gundb_core::*;
 use proptest::prelude::*;

@@ -12,9 +12,9 @@ use crate::chain::Chain;
 use crate::context::Epoch;
 use crate::event::{Event, Transaction, TransactionId, verify_chain};
 use crate::hlc::Hlc;
+use crate::hole::chain_before;
 use crate::id::Dot;
 use crate::json::is_canonical;
-use crate::retention::chain_before;
 
 /// The end of a lane, after the transactions judged so far.
 #[derive(Clone, Copy)]

@@ -8,7 +8,7 @@ use crate::bundle::frame::{Frame, Kind, seal};
 use crate::bundle::scan::{self, scan};
 use crate::bundle::{WireError, WireLimits, proto};
 use crate::compare::{Answer, HeldDigest, Inventory, Question, ViewDefinition};
-use crate::retention::Hole;
+use crate::hole::Hole;
 
 /// zstd level. Clocks with many lanes are worth compressing.
 const LEVEL: i32 = 1;

@@ -36,6 +36,7 @@ mod text;
 mod ticks;
 mod value;
 
+pub use crate::dictionary::Kind;
 pub use bounded_counter::Bcounter;
 pub use causal_context::CausalContext;
 pub use counter::{Gcounter, Pncounter};
@@ -45,7 +46,7 @@ pub use merger::Merger;
 pub use register::Lww;
 pub use replica::{Replica, ReplicaTextError, Tick};
 pub use text::{CrdtTextError, TextProblem};
-pub use value::{Crdt, CrdtValue, Inspection, Kind, Mismatch, State, UnknownKind};
+pub use value::{Crdt, CrdtValue, Inspection, Mismatch, State, UnknownKind};
 
 /// Reason why a mutator changed nothing.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

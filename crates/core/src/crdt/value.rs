@@ -11,7 +11,7 @@ use super::text::{CrdtTextError, Node, TextProblem};
 use super::{Bcounter, DwFlag, Flag, Gcounter, Gset, Lww, Map, MutationError, Mv, Pncounter, RwSet, Set};
 use crate::bytes::{DecodeError, DecodeProblem, Reader, VALUE_BYTES_MAX};
 use crate::datum::{did_you_mean, excerpt};
-use crate::dictionary::DICTIONARY;
+use crate::dictionary::{DICTIONARY, Kind};
 use crate::json::{Json, Limits, Object, Printer, TooLarge};
 use crate::suggest::similar;
 
@@ -158,15 +158,7 @@ pub struct UnknownKind {
 }
 
 macro_rules! kinds {
-    ($($kind:ident = $byte:literal),+ $(,)?) => {
-        /// A kind of CRDT value; its number is the second byte of the encoding.
-        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-        #[repr(u8)]
-        #[allow(missing_docs, reason = "the dictionary says what each means")]
-        pub enum Kind {
-            $($kind = $byte),+
-        }
-
+    ($($kind:ident),+) => {
         impl Kind {
             /// All kinds.
             pub const ALL: &'static [Kind] = &[$(Kind::$kind),+];
@@ -215,7 +207,7 @@ macro_rules! kinds {
                 let mut reader = Reader::new(bytes)?;
                 reader.version(VERSION)?;
                 match (self, reader.byte()?) {
-                    $((Crdt::$kind(own), $byte) => own.merge_body(&mut reader)?,)+
+                    $((Crdt::$kind(own), byte) if byte == Kind::$kind as u8 => own.merge_body(&mut reader)?,)+
                     // Another kind or an unknown one: decoding says which.
                     (own, _) => return Crdt::decode_as(bytes, own.kind()).map(drop),
                 }
@@ -260,7 +252,7 @@ macro_rules! kinds {
                 let mut reader = Reader::new(bytes)?;
                 reader.version(VERSION)?;
                 let value = match reader.byte()? {
-                    $($byte => Crdt::$kind($kind::decode_body(&mut reader)?),)+
+                    $(byte if byte == Kind::$kind as u8 => Crdt::$kind($kind::decode_body(&mut reader)?),)+
                     found => return Err(Reader::error_at(1, DecodeProblem::Kind { found })),
                 };
                 reader.end()?;
@@ -298,19 +290,7 @@ macro_rules! kinds {
     };
 }
 
-kinds! {
-    Gcounter = 1,
-    Pncounter = 2,
-    Lww = 3,
-    Mv = 4,
-    Gset = 5,
-    Set = 6,
-    RwSet = 7,
-    Flag = 8,
-    DwFlag = 9,
-    Map = 10,
-    Bcounter = 11,
-}
+kinds!(Gcounter, Pncounter, Lww, Mv, Gset, Set, RwSet, Flag, DwFlag, Map, Bcounter);
 
 impl Kind {
     /// The kind's name.

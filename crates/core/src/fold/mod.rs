@@ -7,7 +7,6 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `kind` | the list of folds |
 //! | `position` | positions of events, and what their authors had seen |
 //! | `event` | effects of an event on each column |
 //! | `specification` | the definition of every fold |
@@ -29,7 +28,6 @@ mod collection;
 mod conflict;
 mod event;
 mod kept;
-mod kind;
 mod life;
 mod plain;
 mod position;
@@ -41,10 +39,10 @@ pub mod specification;
 
 use std::str::FromStr;
 
+pub use crate::dictionary::Fold;
 pub use conflict::{Conflict, DeleteConflict, conflicts, delete_conflicts, is_contested};
 pub use event::{Appended, Effect, FoldEvent, FoldValue, Operation, group_by_id};
 pub use kept::KeptRow;
-pub use kind::Fold;
 pub use life::{LifeAction, LifeEffect, Replacement};
 pub use position::{Causality, Contexts, EventPosition, LazyContexts};
 // Earlier name.

@@ -10,9 +10,10 @@ use uuid::Uuid;
 use super::hide::Naming;
 use super::request::named_by;
 use super::restored::restored_ms;
-use super::{Content, Keep, Log, LogMut, Order, Progress, Record, Request, is_order, is_shortened, originals_of};
+use super::{Content, Keep, LogMut, Order, Progress, Record, Request, is_order, is_shortened, originals_of};
 use crate::fold::{REVERTED, reverts_of};
-use crate::sync::filter::system_stream;
+use crate::log::Log;
+use crate::stream_name::system_stream;
 use crate::tracked::{CARRIED, Cut};
 use crate::{Clock, Dot, Event};
 

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use uuid::Uuid;
 
-use super::{Content, Log, LogMut, Order, Progress, Record, is_order, is_shortened, originals_of};
+use super::{Content, LogMut, Order, Progress, Record, is_order, is_shortened, originals_of};
+use crate::log::Log;
 use crate::{Dot, Event, StreamId, content_hash};
 
 /// Reason why an [`unexplained`] event is pending.

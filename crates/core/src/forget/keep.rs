@@ -3,9 +3,10 @@
 use super::{Content, ForgetError};
 use crate::Event;
 use crate::json::{Json, Object};
+use crate::path::{Path, PathSegment, Root};
 use crate::tracked::ADD;
 use crate::upcast::Upcasts;
-use crate::view::{self, Path, PathSegment, Root, View};
+use crate::view::{self, View};
 
 /// Stands between a path and the only event type to which it applies.
 const OF_TYPE: &str = " of ";

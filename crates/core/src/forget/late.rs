@@ -7,7 +7,8 @@ use uuid::Uuid;
 
 use super::content::{object, text};
 use super::request::{events_about, named_by};
-use super::{EVENTS_MAX, Keep, Log, Record, Request, by_dot, has_seen, is_order, is_shortened, originals_of};
+use super::{EVENTS_MAX, Keep, Record, Request, by_dot, has_seen, is_order, is_shortened, originals_of};
+use crate::log::Log;
 use crate::tracked::{CARRIED, Carried, INSERTED, LATE};
 use crate::{Dot, Event, Hlc};
 

@@ -13,7 +13,6 @@
 //! | `keep` | the parts of events that stay |
 //! | `order` | an order as the data of an event |
 //! | `outline` | the part of an order or a revert that no shortening changes |
-//! | `record` | a site's notes about orders |
 //! | `hide` | hiding of events that orders name |
 //! | `request` | the owner's actions: forget, stop, approve, restore |
 //! | `other_keys` | the other keys that a row of a tracked table has had |
@@ -32,7 +31,6 @@ mod order;
 mod other_keys;
 mod outline;
 mod recall;
-mod record;
 mod request;
 pub(crate) mod restored;
 #[cfg(test)]
@@ -43,10 +41,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use uuid::Uuid;
 
-use crate::retention::KeptState;
-use crate::{Clock, Dot, Epoch, Event, SiteId, StreamId, happened_before};
+use crate::{Clock, Dot, Event, StreamId, happened_before};
 
 pub use crate::chain::{FORGOTTEN, HASH, NO_SALT, stated_hash};
+pub(crate) use crate::forget_record::Unheard;
+pub use crate::forget_record::{Decision, Obstacle, Progress, Receipt, Record, Request, requests};
+pub use crate::log::{Log, NewEvent}; // MOVED
+pub use crate::milliseconds::DAY_MS; // MOVED
 pub use content::{Content, is_shortened};
 pub use destroy::drop_keys;
 pub use hide::{UNEXPLAINED, fill_in, hide, learn, unexplained};
@@ -56,64 +57,14 @@ pub use order::{Order, is_order};
 pub use other_keys::{OtherKey, former_keys, later_key};
 pub use outline::{has_outline, is_blank, outline};
 pub use recall::{RECALLED, Recall, Unanswered};
-pub(crate) use record::Unheard;
-pub use record::{Decision, Obstacle, Progress, Receipt, Record, Request, requests};
 pub use request::{
     EVENTS_MAX, ForgetError, Forgotten, Orders, Target, decide, forget, requests_of, restore, restore_under,
     restored_id,
 };
 pub use upkeep::{UpkeepInput, run_due};
 
-/// Milliseconds of a day.
-pub const DAY_MS: u64 = 86_400_000;
 /// Default time between the arrival of an order and the destruction of the originals.
 pub const FORGET_AFTER_MS: u64 = 7 * DAY_MS;
-
-/// An event to append. Data and meta are JSON texts.
-#[derive(Debug, Clone, PartialEq, Eq)]
-#[allow(missing_docs, reason = "each is the event's field of that name")]
-pub struct NewEvent {
-    pub id: Uuid,
-    pub kind: String,
-    pub key: Option<String>,
-    pub data: String,
-    pub meta: String,
-}
-
-/// A site's events as readers see them, and its notes about orders.
-pub trait Log {
-    /// Error of the store.
-    type Error;
-
-    /// Returns this site.
-    fn site(&self) -> SiteId;
-    /// Returns the clock of all events held.
-    fn clock(&self) -> Result<Clock, Self::Error>;
-    /// Returns the clock of an epoch.
-    fn epoch_clock(&self, epoch: &Epoch) -> Result<Option<Clock>, Self::Error>;
-    /// Returns the event at a dot.
-    fn event(&self, dot: &Dot) -> Result<Option<Event>, Self::Error>;
-    /// Returns the events with these ids.
-    fn events_of_ids(&self, stream: StreamId, ids: &BTreeSet<Uuid>) -> Result<Vec<Event>, Self::Error>;
-    /// Returns events of a key, in any order. If there are too many in the system stream, the latest.
-    fn events_of_key(&self, stream: StreamId, key: &str, count_max: usize) -> Result<Vec<Event>, Self::Error>;
-    /// Returns the records of all orders.
-    fn records(&self) -> Result<Vec<Record>, Self::Error>;
-    /// Returns the records of the orders with these ids.
-    fn records_of(&self, stream: StreamId, orders: &BTreeSet<Uuid>) -> Result<Vec<Record>, Self::Error>;
-    /// Returns each pair of one of these ids and the id of an order that names it.
-    fn names(&self, stream: StreamId, ids: &BTreeSet<Uuid>) -> Result<Vec<(Uuid, Uuid)>, Self::Error>;
-    /// Returns the originals that are set aside for these dots.
-    fn originals(&self, dots: &[Dot]) -> Result<Vec<Event>, Self::Error>;
-    /// Returns the kept state of each view that has one.
-    fn kept_states(&self) -> Result<Vec<KeptState>, Self::Error> {
-        Ok(Vec::new())
-    }
-    /// Returns the events that follow the holes of a stream, whether or not they have arrived.
-    fn anchors(&self, _stream: StreamId) -> Result<Vec<Dot>, Self::Error> {
-        Ok(Vec::new())
-    }
-}
 
 /// Changes of a [`Log`]. One transaction at a time makes them for a stream.
 pub trait LogMut: Log + Sized {

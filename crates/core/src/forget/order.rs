@@ -7,9 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 use super::content::{key_in, members, object, text};
-use super::{Content, FORGOTTEN, NewEvent};
+use super::{Content, FORGOTTEN, Record};
 use crate::json::{Json, Object};
-use crate::sync::filter::is_permanent;
+use crate::log::{Log, NewEvent};
+use crate::stream_name::is_permanent;
 use crate::{Event, SiteId};
 
 /// Maximum ids of one order.
@@ -119,5 +120,19 @@ impl Order {
             ("keep", Some(Json::Array(self.keep.iter().cloned().map(Json::String).collect()))),
             ("events", Some(Json::Object(Object::of(events.collect())))),
         ])
+    }
+}
+
+impl Record {
+    /// Returns the order's events: one, unless its site has appended it again.
+    pub(super) fn events<L: Log>(&self, log: &L) -> Result<Vec<Event>, L::Error> {
+        let mut events = log.events_of_ids(self.dot.stream, &BTreeSet::from([self.id]))?;
+        events.retain(|event| event.dot.site == self.dot.site && is_order(event));
+        Ok(events)
+    }
+
+    /// Returns the ids that the order names.
+    pub fn ids<L: Log>(&self, log: &L) -> Result<BTreeSet<Uuid>, L::Error> {
+        Ok(self.events(log)?.iter().flat_map(|event| Order::read(event).ids()).collect())
     }
 }

@@ -9,7 +9,8 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::content::{object, text};
-use super::{EVENTS_MAX, Log, Target, has_seen, is_order};
+use super::{EVENTS_MAX, Target, has_seen, is_order};
+use crate::log::Log;
 use crate::tracked::{BECAME, Carried, DELETED, INSERTED, WAS};
 use crate::{Clock, Epoch, Event, StreamId};
 

@@ -11,8 +11,9 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::request::{give, left_of};
-use super::{Keep, Log, LogMut, NewEvent, Order, Record, Request, is_order, only_key, originals_of, requests};
-use crate::sync::filter::{is_permanent, system_stream};
+use super::{Keep, LogMut, Order, Record, Request, is_order, only_key, originals_of, requests};
+use crate::log::{Log, NewEvent};
+use crate::stream_name::{is_permanent, system_stream};
 use crate::{Dot, Event, SiteId, as_text};
 
 /// Type of recalls.

@@ -6,12 +6,13 @@ use uuid::Uuid;
 
 use super::content::{object, without};
 use super::{
-    Content, Decision, HASH, Keep, Log, LogMut, NewEvent, Order, Progress, Record, Request, by_dot, former_keys,
-    is_order, later_key, learn, originals_of, requests,
+    Content, Decision, HASH, Keep, LogMut, Order, Progress, Record, Request, by_dot, former_keys, is_order, later_key,
+    learn, originals_of, requests,
 };
 use crate::fold::{REVERTED, revert_id, reverts_of};
 use crate::limits::KEY_BYTES_MAX;
-use crate::sync::filter::is_permanent;
+use crate::log::{Log, NewEvent};
+use crate::stream_name::is_permanent;
 use crate::tracked::{CARRIED, Carried, Cut, LATE};
 use crate::{Event, Json, StreamId};
 

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::{Log, Request, is_shortened, restored_id};
+use super::{Request, is_shortened, restored_id};
+use crate::log::Log;
 
 /// Returns the time of a restore of any of these requests, at any site. Looks up one id for each forgotten event.
 pub fn restored_ms<'a, L: Log>(

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::fold::REVERTED;
-use crate::{Chain, Hlc, Lane, Run, content_hash};
+use crate::{Chain, Hlc, Lane, Run, SiteId, content_hash};
 
 const ID: &str = "00000000-0000-0000-0000-000000000007";
 const VISIT: &str = r#"{"qty": 5, "tags": [1, 2], "address": {"city": "Oslo", "street": "Storgata"}}"#;

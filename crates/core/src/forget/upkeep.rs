@@ -12,9 +12,10 @@ use super::late::late_events;
 use super::other_keys::{Follow, other_keys};
 use super::request::{give, left_of, named_by};
 use super::{
-    DAY_MS, Decision, Keep, LogMut, Order, Progress, Receipt, Record, Request, Target, has_seen, is_order,
-    is_shortened, only_key, requests,
+    Decision, Keep, LogMut, Order, Progress, Receipt, Record, Request, Target, has_seen, is_order, is_shortened,
+    only_key, requests,
 };
+use crate::milliseconds::DAY_MS;
 use crate::tracked::Carried;
 use crate::{Dot, Event, StreamId};
 

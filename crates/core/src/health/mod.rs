@@ -10,16 +10,14 @@
 //! | `code` | the list of problems |
 //! | `problem` | a problem, and the steps that remedy it |
 //! | `finding` | the result of a check |
-//! | `facts` | the rules of the checks that belong to no other module |
 
 mod check;
 mod code;
-mod facts;
 mod finding;
 mod problem;
 
+pub use crate::health_facts::{ConsumerFacts, Facts}; // MOVED
 pub use check::Check;
 pub use code::Code;
-pub use facts::{ConsumerFacts, Facts};
 pub use finding::Finding;
 pub use problem::{Problem, Remedy, Status, Tool};

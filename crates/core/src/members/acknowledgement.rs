@@ -7,8 +7,10 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::Members;
-use crate::forget::{DAY_MS, Log, NewEvent, Progress, Receipt, Record, Request, UpkeepInput, has_seen};
-use crate::sync::filter::system_stream;
+use crate::forget::{Progress, Receipt, Record, Request, UpkeepInput, has_seen};
+use crate::log::{Log, NewEvent};
+use crate::milliseconds::DAY_MS;
+use crate::stream_name::system_stream;
 use crate::{Clock, Dot, Event, Hlc, Run, SiteId, StreamId, as_text};
 
 /// Type of acknowledgements.

@@ -33,8 +33,9 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::forget::{Log, has_seen};
-use crate::retention::KeptState;
+use crate::forget::has_seen;
+use crate::kept_state::KeptState;
+use crate::log::Log;
 use crate::{Clock, Dot, SiteId};
 
 pub use crate::forget::restored::restored_ms;

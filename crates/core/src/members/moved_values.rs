@@ -9,8 +9,9 @@ use std::collections::btree_map::Entry;
 use super::standing::{approve_command, restore_command};
 use crate::StreamId;
 use crate::fold::revert_id;
-use crate::forget::{Decision, Keep, Log, Order, Progress, Request, is_order};
+use crate::forget::{Decision, Keep, Order, Progress, Request, is_order};
 use crate::health::{Check, Code, Finding, Problem, Status, Tool};
+use crate::log::Log;
 use crate::upcast::Upcasts;
 
 /// Returns a warning about the first request that drops such a value, and that nobody has approved, or else `usual`.

@@ -7,7 +7,8 @@ use uuid::Uuid;
 use super::Members;
 use super::returned::returned;
 use crate::bundle::{WireLimits, decode_bundle};
-use crate::forget::{Decision, Log, Obstacle, Progress, Request, is_order, is_shortened, late_dots, requests};
+use crate::forget::{Decision, Obstacle, Progress, Request, is_order, is_shortened, late_dots, requests};
+use crate::log::Log;
 use crate::sync::transfer::Transfers;
 use crate::{Clock, Dot, Event, StreamId};
 

@@ -10,7 +10,8 @@
 use std::collections::BTreeSet;
 
 use super::{Acknowledgement, ErasureState, KnownSites, Members};
-use crate::forget::{Decision, Log, Progress, Recall, Record, Request, Unanswered, requests};
+use crate::forget::{Decision, Progress, Recall, Record, Request, Unanswered, requests};
+use crate::log::Log;
 use crate::{Clock, Dot, Event, SiteId};
 
 /// A recall that this site holds.

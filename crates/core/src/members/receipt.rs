@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use super::acknowledgement::key_of;
 use super::{ACKNOWLEDGED, ErasureState, Members, Statement};
-use crate::forget::{Log, Progress, Request};
-use crate::sync::filter::system_stream;
+use crate::forget::{Progress, Request};
+use crate::log::Log;
+use crate::stream_name::system_stream;
 use crate::{Event, SiteId};
 
 /// One site's part of a receipt.

@@ -6,8 +6,8 @@ use serde::Deserialize;
 use uuid::Uuid;
 
 use super::Members;
-use crate::forget::{Log, NewEvent};
-use crate::sync::filter::system_stream;
+use crate::log::{Log, NewEvent};
+use crate::stream_name::system_stream;
 use crate::{SiteId, as_text};
 
 /// Type of the definition that retires a site.

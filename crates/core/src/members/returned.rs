@@ -1,7 +1,8 @@
 //! Retired sites whose events come after an order has lost its key. Nobody can tell any more which of them it covers.
 
 use super::{ErasureState, Members};
-use crate::forget::{Log, LogMut, Request, Unheard, drop_keys, has_seen};
+use crate::forget::{LogMut, Request, Unheard, drop_keys, has_seen};
+use crate::log::Log;
 use crate::{Dot, SiteId};
 
 impl Members {

@@ -5,9 +5,9 @@
 use std::collections::BTreeSet;
 
 use super::Members;
-use crate::forget::Log;
 use crate::health::{Check, Finding};
-use crate::sync::filter::system_stream;
+use crate::log::Log;
+use crate::stream_name::system_stream;
 use crate::{Dot, Hlc, SiteId, StreamId};
 
 /// The extent of stable history.

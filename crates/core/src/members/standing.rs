@@ -3,8 +3,9 @@
 use uuid::Uuid;
 
 use super::{Acknowledgement, Members};
-use crate::forget::{DAY_MS, Obstacle, Progress, Record, Request};
+use crate::forget::{Obstacle, Progress, Record, Request};
 use crate::health::{Check, Code, Finding, Problem, Status, Tool};
+use crate::milliseconds::DAY_MS;
 use crate::report::is_before;
 use crate::{Hlc, SiteId, quantity};
 

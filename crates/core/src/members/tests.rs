@@ -6,7 +6,8 @@ use std::convert::Infallible;
 use uuid::Uuid;
 
 use super::*;
-use crate::forget::{DAY_MS, Record, UpkeepInput};
+use crate::forget::{Record, UpkeepInput};
+use crate::milliseconds::DAY_MS;
 use crate::{Chain, Epoch, Event, Hlc, Lane, Run, StreamId};
 
 const NOW_MS: u64 = 1_000 * DAY_MS;

@@ -5,11 +5,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Cause, HeldReport, Link, Report, SiteStatus, judge_peer, survey};
-use crate::forget::DAY_MS;
 use crate::health::{Check, Code, Finding, Problem, Status, Tool};
 use crate::id::SiteId;
+use crate::milliseconds::{DAY_MS, time_text};
 use crate::quantity::quantity;
-use crate::timestamp::Micros;
 
 /// Runs the check `peers`: the verdicts on this site's peers, the warnings of other sites about theirs, and the
 /// `obstacles` that only the caller knows. The other arguments are those of [`survey`].
@@ -150,10 +149,4 @@ pub fn reports_finding(held: &[HeldReport], gone: &BTreeSet<SiteId>, has_fsync_o
         .then(|| Problem::note(format!("As here, fsync or full_page_writes is off at {}.", alike.join(", "))));
     let problems = newest.values().filter_map(problem).chain(note).collect();
     Finding::abridged(Check::Reports, problems, "No other site has reported a critical problem.", "site")
-}
-
-/// Formats milliseconds since 1970 as a time in whole seconds.
-pub(crate) fn time_text(ms: u64) -> String {
-    let micros = (ms / 1_000).cast_signed().checked_mul(1_000_000).and_then(Micros::new);
-    micros.map_or_else(|| "an unknown time".to_owned(), |micros| micros.to_string())
 }

@@ -13,15 +13,14 @@ mod survey;
 mod tests;
 mod verdict;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use crate::health::{Code, Status};
 use crate::id::SiteId;
-use crate::self_check::Check;
 pub use alert::{Alert, KeptAlerts};
-pub(crate) use findings::{links_finding, time_text};
+pub(crate) use findings::links_finding;
 pub use findings::{peers_finding, reports_finding};
 pub use intervals::Intervals;
 pub use survey::{SiteStatus, survey};
@@ -63,6 +62,22 @@ pub struct Report {
     /// True if it tells the sites that dial it when it has new reports, so that they need to ask only seldom.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub announces: bool,
+}
+
+/// The digests of a table or view, which the [self-check](crate::self_check) compares between sites.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Check {
+    /// Id of the stream.
+    pub stream: uuid::Uuid,
+    /// Hash of the definition of a view; None for a tracked table.
+    pub view: Option<u64>,
+    /// The encoded clock of the events, in hexadecimal digits.
+    pub clock: String,
+    /// Digest of the events that count.
+    pub events: u64,
+    /// The hash of each column's definition, and the digest of its values.
+    pub columns: BTreeMap<String, (u64, u64)>,
 }
 
 /// Size of a file system.

@@ -9,7 +9,7 @@ use super::{CURRENT_MS, HeldReport, Link, Report, judge_peer};
 use crate::health::Status;
 use crate::id::SiteId;
 use crate::limits::CLOCK_LEAD_MAX_MS;
-use crate::restamp::duration_text;
+use crate::milliseconds::duration_text;
 
 /// Difference between two system clocks above which one of them is called wrong.
 const SKEW_MAX_MS: u64 = CLOCK_LEAD_MAX_MS / 2;

@@ -4,7 +4,7 @@ use uuid::Uuid;
 
 use super::*;
 use crate::health::{self, Finding, Problem, Tool};
-use crate::restamp::duration_text;
+use crate::milliseconds::duration_text;
 
 const NOW: u64 = 1_000_000_000_000;
 const NAMES: [&str; 4] = ["paris", "hub", "clinic", "tablet"];

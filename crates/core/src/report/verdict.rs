@@ -4,12 +4,10 @@
 
 use std::collections::BTreeMap;
 
-use super::findings::time_text;
 use super::{CURRENT_MS, Link, Unreceived};
-use crate::forget::DAY_MS;
 use crate::health::Status;
+use crate::milliseconds::{DAY_MS, duration_text, time_text};
 use crate::quantity::quantity;
-use crate::restamp::duration_text;
 use crate::sync::message::ON_POSTGRESQL;
 
 /// Time without a session after which a dialled peer needs a look. Shorter interruptions mend themselves.

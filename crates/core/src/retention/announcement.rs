@@ -2,10 +2,10 @@
 
 use super::gate::HOUR_MS;
 use super::setting::{overdue_before, stamp, window_at};
-use super::{Delay, Plan, RetainedLog, next_hole};
-use crate::forget::DAY_MS;
+use super::{Delay, Plan, RetainedLog};
 use crate::health::{Code, Problem, Tool};
-use crate::report::time_text;
+use crate::hole::next_hole;
+use crate::milliseconds::{DAY_MS, time_text};
 use crate::{Clock, Dot, Hlc, quantity};
 
 /// Old events that a gate keeps for now.

@@ -14,7 +14,7 @@ use crate::fold::REVERTED;
 use crate::forget::Content;
 use crate::members::{Consent, Members};
 use crate::page::transaction_end;
-use crate::sync::filter::system_stream;
+use crate::stream_name::system_stream;
 use crate::tracked::{CARRIED, CLASH, Clash, Cut, YIELDED};
 use crate::view::reverted_by;
 use crate::{Clock, Dot, Event, Hlc, Json, SiteId, StreamId};

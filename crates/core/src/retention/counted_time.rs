@@ -5,7 +5,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::forget::DAY_MS;
+use crate::milliseconds::DAY_MS;
 
 /// Counted time within which a clock that was set back can return to its former time without a jump.
 const RETURN_MS: u64 = 7 * DAY_MS;

@@ -4,7 +4,7 @@
 
 use super::gate::ABSENCE_MAX_MS;
 use super::{Blocker, RetainedLog, Settings};
-use crate::forget::DAY_MS;
+use crate::milliseconds::DAY_MS;
 
 /// A clock before 2020 was never set, so a jump from there is a correction.
 const PLAUSIBLE_MS: u64 = 18_262 * DAY_MS;

@@ -4,9 +4,11 @@
 
 use uuid::Uuid;
 
-use super::{Hole, RetainedLog};
-use crate::forget::{ForgetError, Log, NewEvent, Request, late_dots, requests};
-use crate::sync::filter::system_stream;
+use super::RetainedLog;
+use crate::forget::{ForgetError, Request, late_dots, requests};
+use crate::hole::Hole;
+use crate::log::{Log, NewEvent};
+use crate::stream_name::system_stream;
 use crate::tracked::{CARRIED, Cut};
 use crate::{Clock, Dot, StreamId};
 

@@ -11,7 +11,8 @@ use uuid::Uuid;
 use super::counted_time::CountedTime;
 use super::setting::{definition, step_ms};
 use super::{Closing, RetainedLog, Setting};
-use crate::forget::{DAY_MS, NewEvent};
+use crate::log::NewEvent;
+use crate::milliseconds::DAY_MS;
 use crate::{Clock, Dot, SiteId, as_text};
 
 pub(super) const HOUR_MS: u64 = DAY_MS / 24;

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::setting::{find, stamp};
-use super::{Hole, RetainedLog, Settings, next_hole};
+use super::{RetainedLog, Settings};
+use crate::hole::{Hole, next_hole};
 use crate::members::Members;
 use crate::{Clock, Dot, Hlc, SiteId, StreamId};
 

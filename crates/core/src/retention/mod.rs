@@ -1,6 +1,6 @@
 //! Retention: a site drops old events of a stream, once other sites have acknowledged them.
 //!
-//! Dropped events leave a *hole* in their lane. The event after a hole is its *anchor*.
+//! Dropped events leave a [hole](crate::hole) in their lane.
 //!
 //! Invariants: a clock covers a dot if the site holds the event, or if the dot lies in a hole. An anchor is held whole
 //! and is old itself, so its signed stamp proves the age of its hole, and the last event of a lane stays. Orders to
@@ -8,7 +8,6 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `hole` | holes, and where one may be made |
 //! | `setting` | the retention of each site, as events of the system stream |
 //! | `group` | the names that cover all scopes of a group, and the members that hold a scope |
 //! | `window` | the holes that a site takes from its peers |
@@ -21,7 +20,6 @@
 //! | `announcement` | the deletions that wait there |
 //! | `holders` | the old events that other sites may still hold |
 //! | `partial` | the views that lack old events |
-//! | `kept` | the views that keep what old events gave |
 //! | `plan` | the events that may be dropped now |
 //! | `status` | the reason why old events stay; the health check |
 
@@ -33,8 +31,6 @@ mod cuts;
 mod gate;
 mod group;
 mod holders;
-mod hole;
-mod kept;
 mod partial;
 mod plan;
 mod setting;
@@ -44,18 +40,18 @@ mod witness;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::forget::Log;
+use crate::log::Log;
 use crate::tracked::Cut;
 use crate::{Clock, Dot, Event, Hlc, SiteId, StreamId};
 
+pub use crate::hole::{Cause, Hole, chain_before, dropped_by, next_hole, obsolete}; // MOVED
+pub use crate::kept_state::{KeptContent, KeptState}; // MOVED
 pub use announcement::Announcement;
 pub use closing::{ClosedHistory, Final, refuse_cut, refuse_final};
 pub use cut_time::CutTime;
 pub use cuts::{Cuts, HISTORY_CUT, cut_to_restore, late_events, late_rows, uncovered};
 pub use gate::{Delay, Gate};
 pub use group::{covers, group_of, group_of_table, is_group, lists_scope};
-pub use hole::{Cause, Hole, chain_before, dropped_by, next_hole, obsolete};
-pub use kept::{KeptContent, KeptState};
 pub use partial::{partial_before, unagreed_views};
 pub use plan::{Plan, Removal, changes_views};
 pub use setting::{

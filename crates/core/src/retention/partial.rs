@@ -1,7 +1,8 @@
 //! *Partial* views: those that lack old events of their stream, since this site does not keep them or never got them.
 
-use super::{Hole, RetainedLog, Settings};
+use super::{RetainedLog, Settings};
 use crate::health::{Code, Problem, Tool};
+use crate::hole::Hole;
 use crate::{Dot, Hlc, StreamId};
 
 /// Returns the stamp before which the views of a stream may lack events, given its window and its holes.
@@ -27,7 +28,7 @@ pub fn unagreed_views<L: RetainedLog>(
         }
         let message = format!(
             "These views show only the events of stream {stream} since {}, so their totals are partial: {}.",
-            crate::report::time_text(since.millis()),
+            crate::milliseconds::time_text(since.millis()),
             views.join(", ")
         );
         let name = tool.quote(stream);

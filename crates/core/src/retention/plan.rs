@@ -7,11 +7,11 @@ use uuid::Uuid;
 use super::group::ScopeHolders;
 use super::setting::window_at;
 use super::witness::Testimony;
-use super::{
-    Blocker, Cause, Cuts, Gate, Hole, RetainedLog, Setting, Settings, is_tracked, late_rows, next_hole, uncovered,
-};
+use super::{Blocker, Cuts, Gate, RetainedLog, Setting, Settings, is_tracked, late_rows, uncovered};
 use crate::fold::REVERTED;
-use crate::forget::{Content, Log, Record};
+use crate::forget::{Content, Record};
+use crate::hole::{Cause, Hole, next_hole};
+use crate::log::Log;
 use crate::members::{Acknowledgement, Members};
 use crate::page::transaction_end;
 use crate::tracked::Cut;
@@ -252,7 +252,7 @@ impl Plan {
         let inner = || self.holes.iter().filter(|hole| (first.dot..=anchor.dot).contains(&hole.anchor));
         let last = Dot { seq: anchor.dot.seq - 1, ..anchor.dot };
         let chain =
-            log.event(&last)?.map(|last| last.chain).or(super::chain_before(&self.holes, last.seq, &anchor.dot));
+            log.event(&last)?.map(|last| last.chain).or(crate::hole::chain_before(&self.holes, last.seq, &anchor.dot));
         let Some(chain) = chain else { return Ok(None) };
         let noted = inner().filter(|hole| hole.is_taken()).map(|hole| hole.first).fold(first.dot.seq, Seq::min);
         // Events of a noted hole may have arrived after all. Those that stay must keep their proofs.

@@ -9,10 +9,10 @@ use uuid::Uuid;
 
 use super::RetainedLog;
 use super::group::{covers, group_of, group_of_table, is_group, lists_scope};
-use crate::forget::{DAY_MS, Log, NewEvent};
+use crate::log::{Log, NewEvent};
 use crate::members::Members;
-use crate::restamp::duration_text;
-use crate::sync::filter::{is_permanent, system_stream};
+use crate::milliseconds::{DAY_MS, duration_text};
+use crate::stream_name::{is_permanent, system_stream};
 use crate::tracked::{SCOPES_KEY, TABLE_TRACKED};
 use crate::{Event, Hlc, SiteId, StreamId, as_text};
 

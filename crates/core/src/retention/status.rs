@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use super::group::{group_of, is_group};
 use super::setting::{overdue_before, stamp};
-use super::{Announcement, ClosedHistory, Gate, Plan, RetainedLog, RetentionError, Settings, Window, next_hole};
-use crate::forget::DAY_MS;
+use super::{Announcement, ClosedHistory, Gate, Plan, RetainedLog, RetentionError, Settings, Window};
 use crate::health::{Check, Code, Finding, Problem, Tool};
+use crate::hole::next_hole;
 use crate::members::{Acknowledgement, Members};
+use crate::milliseconds::DAY_MS;
 use crate::report::Intervals;
 use crate::{Dot, Event, Hlc, SiteId, StreamId, quantity};
 

@@ -6,8 +6,9 @@
 
 use super::group::{covers, group_of, is_group};
 use super::setting::{stamp, window_at};
-use super::{Cause, RetainedLog, Setting, Settings};
+use super::{RetainedLog, Setting, Settings};
 use crate::Hlc;
+use crate::hole::Cause;
 use crate::sync::message::Hello;
 
 /// Maximum bytes of the windows that are read. A site with more is sent no holes.

@@ -8,8 +8,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::setting::{stamp, window_at};
-use super::{ClosedHistory, Hole, RetainedLog, Settings};
+use super::{ClosedHistory, RetainedLog, Settings};
 use crate::forget::UpkeepInput;
+use crate::hole::Hole;
 use crate::members::{Acknowledgement, Members, Pledge, Promises};
 use crate::{Clock, Dot, Hlc, StreamId};
 

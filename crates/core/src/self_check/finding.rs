@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use super::{INTERVAL_MS, Record};
 use crate::health::{Check, Code, Finding, Problem, Tool};
+use crate::milliseconds::time_text;
 use crate::quantity::quantity;
-use crate::report::time_text;
 
 /// Advice for a site whose events are damaged.
 pub const REPAIR: &str = "SELECT * FROM gundb.verify(); lists them. Let this site send what its peers lack. Then restore \
@@ -166,7 +166,7 @@ fn evidence(all: &[Checked]) -> Vec<String> {
         0 => "None has been compared with another site.".to_owned(),
         compared => format!("Compared with {}, and equal: {compared}.", quantity(sites.len() as u64, "other site")),
     });
-    let large = all.iter().filter(|one| one.record.check.as_ref().is_some_and(super::Check::is_too_large));
+    let large = all.iter().filter(|one| one.record.check.as_ref().is_some_and(crate::report::Check::is_too_large));
     let large = Vec::from_iter(large.map(|one| one.name.as_str())).join(", ");
     sentences
         .extend((!large.is_empty()).then(|| format!("Other sites get no digests of {large}, which are too large.")));

@@ -15,9 +15,10 @@ mod tests;
 
 use serde::{Deserialize, Serialize};
 
-use crate::forget::DAY_MS;
+use crate::milliseconds::DAY_MS;
+pub use crate::report::Check; // MOVED
 pub use finding::{Checked, REPAIR, finding};
-pub use tally::{Check, Comparison, Contribution, EventMark, Subject, Tally, in_rotation, view_definition};
+pub use tally::{Comparison, Contribution, EventMark, Subject, Tally, in_rotation, view_definition};
 
 /// Default time between two walks through a table or view.
 pub const INTERVAL_MS: u64 = DAY_MS;

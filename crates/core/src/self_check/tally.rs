@@ -6,8 +6,6 @@
 //! Invariants: digests are compared only if they come from the same events, and only in columns that are defined
 //! alike. Each value is hashed with the chains of its key's events, so a site without the stream cannot guess values.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -16,9 +14,9 @@ use crate::clock::Clock;
 use crate::datum::Datum;
 use crate::digest::RowsDigest;
 use crate::fold::FoldValue;
-use crate::forget::DAY_MS;
 use crate::id::StreamId;
-use crate::report::{REPEAT_MS, Report};
+use crate::milliseconds::DAY_MS;
+use crate::report::{Check, REPEAT_MS, Report};
 
 /// Maximum other sites in one walk, since each costs a fold of the keys that have changed since its clock.
 const OTHERS_MAX: usize = 4;
@@ -72,22 +70,6 @@ fn hash_of_texts(rows: &[&[Option<&str>]]) -> u64 {
 
 fn number(hash: &[u8]) -> u64 {
     hash.first_chunk().map_or(0, |first| u64::from_be_bytes(*first))
-}
-
-/// The digests of a table or view, as a report carries them.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Check {
-    /// Id of the stream.
-    pub stream: Uuid,
-    /// Hash of the definition of a view; None for a tracked table.
-    pub view: Option<u64>,
-    /// The encoded clock of the events, in hexadecimal digits.
-    pub clock: String,
-    /// Digest of the events that count.
-    pub events: u64,
-    /// The hash of each column's definition, and the digest of its values.
-    pub columns: BTreeMap<String, (u64, u64)>,
 }
 
 impl Check {

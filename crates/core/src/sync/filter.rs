@@ -5,15 +5,9 @@
 //! carried.
 
 use std::cmp::Ordering;
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 
-use crate::id::StreamId;
-
-/// The system stream: the definitions of streams, types and sites.
-pub const SYSTEM_STREAM: &str = "gundb";
-
-/// The stream of a schema's dumps and steps. Unlike the system stream, filters can leave it out.
-pub const SCHEMA_STREAM: &str = "gundb_schema";
+pub use crate::stream_name::{SCHEMA_STREAM, SYSTEM_STREAM, is_permanent, system_stream}; // MOVED
 
 /// Maximum number of patterns in a filter.
 pub const PATTERNS_MAX: usize = 1_000;
@@ -211,17 +205,6 @@ impl Flow {
     pub fn matches(&self, name: &str) -> bool {
         self.push.matches(name) && self.pull.matches(name)
     }
-}
-
-/// Returns the id of the system stream.
-pub fn system_stream() -> StreamId {
-    static ID: LazyLock<StreamId> = LazyLock::new(|| StreamId::of_name(SYSTEM_STREAM));
-    *ID
-}
-
-/// Returns true for the streams of definitions, whose events are never dropped or forgotten.
-pub fn is_permanent(stream: StreamId) -> bool {
-    stream == system_stream() || stream == StreamId::of_name(SCHEMA_STREAM)
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::health::{Check, Code, Finding, Problem};
-use crate::restamp::duration_text;
+use crate::milliseconds::duration_text;
 use crate::{Clock, Dot, Hlc, Run, SiteId, TransactionId, as_text, quantity};
 
 /// Maximum number of partial transactions of one peer. A sender turns from one to another only if an earlier

@@ -17,7 +17,7 @@ use crate::fold::{Causality, EventPosition, REVERTED};
 use crate::hlc::Hlc;
 use crate::id::SiteId;
 use crate::json::{Json, Object};
-use crate::view::{Document, PathSegment};
+use crate::path::{Document, PathSegment};
 
 /// A change of a row.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -10,7 +10,7 @@ use uuid::Uuid;
 use super::{CARRIED, CARRIES, INSERTED};
 use crate::fold::EventPosition;
 use crate::json::{Json, Limits, Object};
-use crate::view::{Document, PathSegment};
+use crate::path::{Document, PathSegment};
 use crate::{Clock, Dot, Event, Hlc, SiteId, StreamId, as_text};
 
 /// Minimum of new events that a cut covers for each row that it carries. So cuts add at most a quarter to the events.

@@ -12,7 +12,7 @@ use super::row::{Fold, number};
 use super::{BECAME, MOVED};
 use crate::decimal::Decimal;
 use crate::fold::{Causality, revert_id};
-use crate::view::{Document, PathSegment};
+use crate::path::{Document, PathSegment};
 
 /// The way in which a deleted row goes on.
 #[derive(Debug, Clone, PartialEq, Eq)]

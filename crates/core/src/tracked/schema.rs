@@ -6,7 +6,8 @@
 use serde::{Deserialize, Serialize};
 
 use crate::id::SiteId;
-use crate::sync::filter::{Filter, SYSTEM_STREAM};
+use crate::stream_name::SYSTEM_STREAM;
+use crate::sync::filter::Filter;
 
 /// Type of the definition by which a site says how it tracks a schema. Its key is the schema's name.
 pub const SCHEMA_TRACKED: &str = "SchemaTracked";

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 
 use super::rule::{Rule, take};
 use crate::json::{Json, Object};
-use crate::view::{Document, PathSegment};
+use crate::path::{Document, PathSegment};
 
 /// Rules that share top-level members of the data. Different groups do not affect each other.
 #[derive(Debug, Clone, Default)]

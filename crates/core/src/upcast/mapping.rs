@@ -6,7 +6,7 @@ use super::rule::{Action, Rule, overlap};
 use crate::datum::{DatumType, excerpt};
 use crate::json::{Json, JsonError, Limits};
 use crate::limits::TYPE_BYTES_MAX;
-use crate::view::{Path, PathSegment, Root};
+use crate::path::{Path, PathSegment, Root};
 
 /// Maximum bytes of a mapping.
 const MAPPING_BYTES_MAX: usize = 64 << 10;

@@ -23,8 +23,9 @@ use crate::Hlc;
 use crate::fold::{Effect, EventPosition, FoldEvent, REVERTED};
 use crate::json::{Json, Limits};
 use crate::limits::TYPE_BYTES_MAX;
+use crate::path::{Document, EventView, Path, PathSegment, Root};
 use crate::tracked::{CARRIED, Carried, Cut, INSERTED, TABLE_TRACKED};
-use crate::view::{Document, EventView, Path, PathSegment, Reading, Root, View};
+use crate::view::{Reading, View};
 use document::{RuleGroup, UpcastDocument};
 pub use mapping::UpcastError;
 use rule::Rule;
@@ -95,7 +96,7 @@ pub struct Upcasts {
     pub since: Option<Hlc>,
     /// The cut at `since`, if the stream is a table's history.
     pub cut: Option<Cut>,
-    /// Id of the [kept state](crate::retention::KeptState) that a view has in place of a window.
+    /// Id of the [kept state](crate::kept_state::KeptState) that a view has in place of a window.
     pub kept: Option<Uuid>,
 }
 

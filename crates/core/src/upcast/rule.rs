@@ -4,7 +4,7 @@
 
 use crate::datum::DatumType;
 use crate::json::{Json, Limits, Object};
-use crate::view::PathSegment;
+use crate::path::PathSegment;
 
 /// A rule. Its paths consist of names only; a rename is a move within one object.
 #[derive(Debug, Clone, PartialEq, Eq)]

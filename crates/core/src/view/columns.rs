@@ -6,12 +6,12 @@
 use std::str::FromStr;
 
 use super::key::NAME_BYTES_MAX;
-use super::language::{LanguageError, LanguageProblem};
-use super::path::{Path, Root, WHOLE_DATA};
 use crate::crdt::{Kind, UnknownKind};
 use crate::datum::{DatumType, UnknownType, did_you_mean, excerpt};
 use crate::fold::{Fold, UnknownFold};
 use crate::json::{Json, JsonError, JsonProblem, Limits, Scanner, Token};
+use crate::lexer::{LanguageError, LanguageProblem};
+use crate::path::{Path, Root, WHOLE_DATA};
 use crate::suggest::similar;
 
 /// Maximum nesting: columns, their properties, and values by event type. One more level is allowed, so that the error

@@ -13,7 +13,6 @@ use super::columns::{Column, ColumnType, Columns, Selector, Source};
 use super::filter::Filter;
 use super::key::{Key, KeyPart, encode_key};
 use super::life::yielded_in;
-use super::path::{Document, EventView, PathSegment};
 use super::query::{self, Query, QueryError, Rules};
 use super::reading::{ReadError, Reading};
 use crate::crdt::{Crdt, CrdtTextError};
@@ -22,6 +21,7 @@ use crate::decimal::Decimal;
 use crate::fold::{Effect, Fold, FoldError, FoldValue, Operation, REVERTED, RowState, Shape, revert_id};
 use crate::json::{Json, Limits};
 use crate::limits::VIEW_KEY_BYTES_MAX;
+use crate::path::{Document, EventView, PathSegment};
 use crate::tracked::{CARRIED, YIELDED};
 
 /// Definition of a view.
@@ -49,7 +49,7 @@ impl View {
     pub fn misses_changes(&self, label: &str) -> Option<String> {
         let of_key = self.key.0.iter().filter_map(|part| part.path.as_ref()).map(|path| ("key", path));
         let of_filter = self.filter.iter().flat_map(|filter| &filter.0).map(|condition| ("filter", &condition.path));
-        let (part, path) = of_key.chain(of_filter).find(|(_, path)| path.root == super::Root::Data)?;
+        let (part, path) = of_key.chain(of_filter).find(|(_, path)| path.root == crate::path::Root::Data)?;
         self.deletes.iter().any(|kind| kind == crate::tracked::DELETED).then(|| {
             format!("view {label} misses updates and deletes of its table, since its {part} reads the column {path}")
         })

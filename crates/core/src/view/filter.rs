@@ -6,10 +6,10 @@
 
 use std::str::FromStr;
 
-use super::language::{Cursor, LanguageError, LanguageProblem};
-use super::path::{EventView, Path};
 use crate::decimal::Decimal;
 use crate::json::Json;
+use crate::lexer::{Cursor, LanguageError, LanguageProblem};
+use crate::path::{EventView, Path};
 
 /// Conditions that must all hold.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -4,11 +4,11 @@
 
 use std::str::FromStr;
 
-use super::language::{Cursor, LanguageError, LanguageProblem};
-use super::path::{EventView, Path, Root};
 use crate::bytes::{DecodeError, Reader};
 use crate::datum::{CastError, Datum, DatumType};
 use crate::json::Json;
+use crate::lexer::{Cursor, LanguageError, LanguageProblem};
+use crate::path::{EventView, Path, Root};
 
 /// A view's key.
 #[derive(Debug, Clone, PartialEq, Eq)]

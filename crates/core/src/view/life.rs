@@ -4,12 +4,12 @@
 
 use super::columns::{Column, ColumnType, Selector, Source};
 use super::definition::{View, given_by};
-use super::path::{EventView, Path, PathSegment, Root};
 use super::reading::ReadError;
 use crate::clock::Clock;
 use crate::datum::Datum;
 use crate::fold::{Fold, LifeAction, LifeEffect, Operation, REVERTED, Replacement};
 use crate::json::Json;
+use crate::path::{EventView, Path, PathSegment, Root};
 use crate::tracked::{ADD, CLASH, Clash, SEEN, YIELDED};
 
 /// An event type that cannot begin a row.

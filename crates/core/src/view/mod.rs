@@ -5,8 +5,6 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `language` | lexer of paths, keys and filters |
-//! | `path` | paths to values in events |
 //! | `key` | the key that groups events |
 //! | `filter` | conditions on events |
 //! | `columns` | the columns, parsed from JSON |
@@ -16,15 +14,11 @@
 //! | `shared` | definitions that travel between sites |
 //! | `definition` | the complete view, and the effect of an event on a row |
 //! | `life` | the effect of an event in a view with `begin` |
+//! | `mentions` | the event types and paths that a definition names |
 //! | `example` | examples for the hints of errors |
 //! | `batch` | new events by key, and the decision which keys merge them and which are folded again |
 //! | `folder` | the state, row and history of a key |
 //! | `alteration` | dropping, changing and adding columns |
-//! | `left_out` | the warning about events that are missing from a view |
-//! | `misspelling` | events that lack the key, or whose types and properties nearly match the definition |
-//! | `ignored` | notes of such events, for health |
-//! | `type_schemas` | warnings about paths that no schema lists |
-//! | `undefined_types` | notices about types that a closed stream does not accept |
 
 mod alteration;
 mod batch;
@@ -33,20 +27,17 @@ mod definition;
 mod example;
 mod filter;
 mod folder;
-pub mod ignored;
 mod key;
-mod language;
-mod left_out;
 mod life;
-mod misspelling;
-mod path;
+mod mentions;
 mod query;
 mod reading;
 pub mod shared;
 mod source;
-mod type_schemas;
-mod undefined_types;
 
+pub use crate::lexer::{LanguageError, LanguageProblem};
+pub use crate::path::{Document, EventView, Path, PathSegment, Root}; // MOVED
+pub use crate::view_warnings::{Misspellings, TypeSchemas, ignored, not_updated, undefined_types}; // MOVED
 pub use alteration::{Alteration, AlterationError};
 pub use batch::{
     Batch, Group, LeftOut, Lookup, ReadEvent, Revert, Reverted, RevertedKey, Update, as_one, fold_events, original,
@@ -57,14 +48,8 @@ pub use example::example;
 pub use filter::{Condition, Filter, Literal, Test};
 pub use folder::{Folded, Folder, PastEvent};
 pub use key::{Key, KeyPart, decode_key, encode_key};
-pub use language::{LanguageError, LanguageProblem};
-pub use left_out::not_updated;
 pub use life::BeginError;
-pub use misspelling::Misspellings;
-pub use path::{Document, EventView, Path, PathSegment, Root};
+pub(crate) use mentions::paths;
 pub use query::{Query, QueryError, Rules, Settings, ZoneFile, source_name};
 pub use reading::{ReadError, Reading, RowEffect};
 pub use source::{Definition, DefinitionError, stored_query};
-pub use type_schemas::TypeSchemas;
-pub(crate) use type_schemas::paths;
-pub use undefined_types::undefined_types;

@@ -13,7 +13,7 @@ use super::rules::Zones;
 use super::value::Value;
 use crate::datum::Micros;
 use crate::json::Json;
-use crate::view::path::{EventView, Path, Root};
+use crate::path::{EventView, Path, Root};
 
 /// Maximum bytes of all values that are computed for an event.
 pub(super) const VALUE_BYTES_MAX: usize = 16 << 20;

@@ -12,7 +12,7 @@ use super::syntax::{Result, SEE_MANUAL, refuse};
 use super::types::{Typed, comparable, unify};
 use super::value::{Type, Value};
 use super::{library, pattern};
-use crate::view::path::PathSegment;
+use crate::path::PathSegment;
 
 impl Compiler<'_> {
     pub(super) fn infix(self, left: &Expr, op: &BinaryOperator, right: &Expr) -> Result<Typed> {

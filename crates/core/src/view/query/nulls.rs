@@ -3,7 +3,7 @@
 use super::expression::{Expression, Operator};
 use super::operator::{Binary, Unary};
 use super::value::Value;
-use crate::view::path::Root;
+use crate::path::Root;
 
 /// Expressions that are not NULL in any row that passes some conditions.
 pub(super) struct NotNull<'a>(Vec<&'a Expression>);

@@ -17,8 +17,8 @@ use crate::datum::{Datum, excerpt};
 use crate::fold::{Effect, Fold, FoldError, FoldValue, Operation, RowState};
 use crate::json::Json;
 use crate::limits::VIEW_KEY_BYTES_MAX;
+use crate::path::{EventView, Path, PathSegment, Root};
 use crate::view::key::{Key, KeyPart, NAME_BYTES_MAX, encode_key};
-use crate::view::path::{EventView, Path, PathSegment, Root};
 use crate::view::reading::{ReadError, Reading, RowEffect};
 
 /// Maximum elements of the array.

@@ -12,7 +12,7 @@ use super::syntax::{Result, START, name, refuse};
 use super::types::Typed;
 use super::value::Type;
 use crate::datum::excerpt;
-use crate::view::path::{Path, Root};
+use crate::path::{Path, Root};
 
 /// The columns of a stream's table that a query can use.
 const COLUMNS: [(&str, Root, Type); 7] = [

@@ -27,9 +27,9 @@ use super::types::Typed;
 use super::value::Type;
 use crate::datum::DatumType;
 use crate::fold::Fold;
+use crate::path::Root;
 use crate::view::columns::{Column, ColumnType, Columns};
 use crate::view::key::{Key, KeyPart, NAME_BYTES_MAX};
-use crate::view::path::Root;
 
 /// Maximum columns of a key, as of an index in PostgreSQL.
 const KEY_PARTS_MAX: usize = 32;

@@ -1,12 +1,11 @@
-//! A site's notes about the orders that it holds. Stores keep them as JSON.
+//! A site's notes about the orders to forget that it holds. Stores keep them as JSON.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::{Log, Order, is_order};
-use crate::{Dot, Event, Hlc, SiteId, as_text};
+use crate::{Dot, Hlc, SiteId, as_text};
 
 /// Notes about one order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,18 +30,18 @@ pub struct Record {
     pub recalled_by: Option<SiteId>,
     /// True if the order names no event.
     #[serde(default)]
-    pub(super) is_empty: bool,
+    pub(crate) is_empty: bool,
     /// The key, while the order has it.
     pub key: Option<String>,
     /// True if the order has a key, or had one.
     #[serde(default)]
-    pub(super) is_by_key: bool,
+    pub(crate) is_by_key: bool,
     /// True if the order came without its key, and this site has read the key from its copies of the events.
     #[serde(default)]
     pub is_key_inferred: bool,
     /// True if an event that the order names had another key than the request.
     #[serde(default)]
-    pub(super) has_other_keys: bool,
+    pub(crate) has_other_keys: bool,
     /// Paths to the parts that stay.
     pub keep: Vec<String>,
     /// Time of arrival.
@@ -57,9 +56,9 @@ pub struct Record {
     /// State as of the last upkeep.
     pub progress: Progress,
     /// Time at which the order was compared with the originals.
-    pub(super) reviewed_ms: Option<u64>,
+    pub(crate) reviewed_ms: Option<u64>,
     /// Reason found then why destroying needs approval.
-    pub(super) doubt: Option<Progress>,
+    pub(crate) doubt: Option<Progress>,
     /// Sites that wrote the events which the order names, as found then.
     #[serde(with = "as_text::each", default)]
     pub(crate) authors: BTreeSet<SiteId>,
@@ -165,12 +164,12 @@ pub enum Progress {
 
 impl Record {
     /// Returns true if the order is trusted or approved.
-    pub(super) fn has_authority(&self) -> bool {
+    pub(crate) fn has_authority(&self) -> bool {
         self.is_trusted || self.decision == Some(Decision::Approve)
     }
 
     /// Returns the reason why the originals stay until the owner decides.
-    pub(super) fn hindrance(&self) -> Option<Progress> {
+    pub(crate) fn hindrance(&self) -> Option<Progress> {
         match self.decision {
             Some(Decision::Stop) => Some(Progress::Stopped),
             Some(Decision::Approve) => None,
@@ -196,18 +195,6 @@ impl Record {
     /// Returns true if the order is carried out here, and has not lost a key.
     pub fn may_be_done(&self) -> bool {
         self.progress == Progress::Destroyed && (self.key.is_some() || !self.is_by_key)
-    }
-
-    /// Returns the order's events: one, unless its site has appended it again.
-    pub(super) fn events<L: Log>(&self, log: &L) -> Result<Vec<Event>, L::Error> {
-        let mut events = log.events_of_ids(self.dot.stream, &BTreeSet::from([self.id]))?;
-        events.retain(|event| event.dot.site == self.dot.site && is_order(event));
-        Ok(events)
-    }
-
-    /// Returns the ids that the order names.
-    pub fn ids<L: Log>(&self, log: &L) -> Result<BTreeSet<Uuid>, L::Error> {
-        Ok(self.events(log)?.iter().flat_map(|event| Order::read(event).ids()).collect())
     }
 }
 
@@ -290,7 +277,7 @@ impl Request {
     }
 
     /// Returns true if whoever holds an event that an order names may take its key for that of the request.
-    pub(super) fn vouches_for_key(&self, record: &Record, own: SiteId) -> bool {
+    pub(crate) fn vouches_for_key(&self, record: &Record, own: SiteId) -> bool {
         self.is_by_key()
             && !record.has_other_keys
             && self.suspect(record).is_none()
@@ -298,7 +285,7 @@ impl Request {
     }
 
     /// Returns the untrusted site that is behind an order. Orders that follow from an untrusted one are no better.
-    pub(super) fn suspect(&self, record: &Record) -> Option<SiteId> {
+    pub(crate) fn suspect(&self, record: &Record) -> Option<SiteId> {
         [record, &self.first].into_iter().find(|one| !one.has_authority()).map(|one| one.dot.site)
     }
 }

@@ -3,7 +3,7 @@
 
 use serde::Deserialize;
 
-use super::{Check, Code, Finding, Problem, Status, Tool};
+use crate::health::{Check, Code, Finding, Problem, Status, Tool};
 use crate::quantity::quantity;
 use crate::report::{Link, links_finding};
 

@@ -7,11 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::columns::{Selector, Source};
-use super::definition::View;
-use super::path::{Path, PathSegment, Root};
+use crate::path::{Path, PathSegment, Root};
 use crate::suggest::similar;
 use crate::upcast::Upcasts;
+use crate::view::{View, paths};
 
 /// Keywords by which a schema describes properties or elements in a way that is not followed here.
 const OPAQUE: [&str; 6] = ["$ref", "$dynamicRef", "patternProperties", "if", "dependentSchemas", "prefixItems"];
@@ -125,21 +124,4 @@ fn with_branches(mut rest: Vec<&Value>) -> Vec<&Value> {
         all.push(schema);
     }
     all
-}
-
-/// Returns the paths of a view, each with its event type if it is read for only one.
-pub(crate) fn paths(view: &View) -> Vec<(&Path, Option<&str>)> {
-    let of_key = view.key.0.iter().filter_map(|part| part.path.as_ref());
-    let of_filter = view.filter.iter().flat_map(|filter| &filter.0).map(|condition| &condition.path);
-    let of_query = view.query.iter().flat_map(|query| query.paths());
-    let selectors = view.columns.0.iter().flat_map(|column| [&column.value, &column.by, &column.remove, &column.key]);
-    let sources = selectors.flatten().flat_map(|selector| match selector {
-        Selector::Any(source) => vec![(source, None)],
-        Selector::ByType(sources) => sources.iter().map(|(kind, source)| (source, Some(kind.as_str()))).collect(),
-    });
-    let of_columns = sources.filter_map(|(source, kind)| match source {
-        Source::Path(path) => Some((path, kind)),
-        Source::Constant(_) => None,
-    });
-    of_key.chain(of_filter).chain(of_query).map(|path| (path, None)).chain(of_columns).collect()
 }

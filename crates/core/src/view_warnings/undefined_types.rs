@@ -3,28 +3,12 @@
 use std::collections::BTreeSet;
 
 use crate::suggest::similar;
-use crate::view::{Selector, View};
 
 /// Prefix of the types of gundb's own events, which every stream accepts.
 pub(super) const OWN_PREFIX: &str = "gundb.";
 
 /// Maximum types that a hint lists.
 const LISTED_MAX: usize = 10;
-
-impl View {
-    /// Returns all event types that the definition names.
-    pub fn event_types(&self) -> impl Iterator<Item = &str> {
-        let selectors =
-            self.columns.0.iter().flat_map(|column| [&column.value, &column.by, &column.remove, &column.key]);
-        let of_columns = selectors.flatten().flat_map(|selector| match selector {
-            Selector::Any(_) => &[],
-            Selector::ByType(sources) => sources.as_slice(),
-        });
-        let of_view = self.types.iter().flatten().chain(&self.deletes).chain(&self.begins);
-        let of_query = self.query.iter().flat_map(|query| query.event_types());
-        of_view.chain(of_columns.map(|(kind, _)| kind)).map(String::as_str).chain(of_query)
-    }
-}
 
 /// Returns a message and a hint for each of the named types that a closed stream does not define.
 pub fn undefined_types<'a>(

@@ -1,5 +1,7 @@
 //! Holes in lanes, and where one may be made.
 //!
+//! Dropped events leave a *hole* in their lane. The event after a hole is its *anchor*.
+//!
 //! Invariant: a hole begins with the first event of a transaction. So a lane has its end, or nothing of it.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -8,10 +8,10 @@ use std::str::FromStr;
 
 use uuid::Uuid;
 
-use super::language::{Cursor, LanguageError, LanguageProblem};
 use crate::hlc::Hlc;
 use crate::id::SiteId;
 use crate::json::Json;
+use crate::lexer::{Cursor, LanguageError, LanguageProblem};
 use crate::suggest::similar;
 
 /// A JSON document that paths lead into. It is either parsed, or in a store's own form, of which only the requested
@@ -67,7 +67,7 @@ pub struct EventView<'a> {
 
 impl EventView<'_> {
     /// Returns true if the event was forgotten, so that only a part of it is left.
-    pub(super) fn is_shortened(&self) -> bool {
+    pub(crate) fn is_shortened(&self) -> bool {
         self.meta.at(&[PathSegment::Name(crate::chain::HASH.to_owned())]).is_some()
     }
 }
@@ -109,7 +109,7 @@ const FIELDS: [(Root, &str); 8] = [
 ];
 
 /// The value of a column that stands for all of an event's data.
-pub(super) const WHOLE_DATA: &str = "@data";
+pub(crate) const WHOLE_DATA: &str = "@data";
 
 /// One step of a path.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -149,7 +149,7 @@ impl Path {
     }
 
     /// Default name of a column that reads this path.
-    pub(super) fn default_name(&self) -> Option<&str> {
+    pub(crate) fn default_name(&self) -> Option<&str> {
         match self.steps.last() {
             Some(PathSegment::Name(name)) => Some(name),
             Some(PathSegment::Index(_)) => None,
@@ -157,7 +157,7 @@ impl Path {
         }
     }
 
-    pub(super) fn read(cursor: &mut Cursor<'_>) -> Result<Path, LanguageError> {
+    pub(crate) fn read(cursor: &mut Cursor<'_>) -> Result<Path, LanguageError> {
         cursor.skip_spaces();
         let negated = cursor.take("-");
         let at = cursor.offset();

@@ -82,13 +82,13 @@ pub enum LanguageProblem {
     },
 }
 
-pub(super) struct Cursor<'a> {
+pub(crate) struct Cursor<'a> {
     text: &'a str,
     offset: usize,
 }
 
 impl<'a> Cursor<'a> {
-    pub(super) fn new(text: &'a str) -> Result<Cursor<'a>, LanguageError> {
+    pub(crate) fn new(text: &'a str) -> Result<Cursor<'a>, LanguageError> {
         let cursor = Cursor { text, offset: 0 };
         if text.len() > TEXT_BYTES_MAX {
             return Err(cursor.error(LanguageProblem::TooLong { limit_bytes: TEXT_BYTES_MAX }));
@@ -96,19 +96,19 @@ impl<'a> Cursor<'a> {
         Ok(cursor)
     }
 
-    pub(super) fn offset(&self) -> usize {
+    pub(crate) fn offset(&self) -> usize {
         self.offset
     }
 
-    pub(super) fn rest(&self) -> &'a str {
+    pub(crate) fn rest(&self) -> &'a str {
         self.text.get(self.offset..).unwrap_or_default()
     }
 
-    pub(super) fn error(&self, problem: LanguageProblem) -> LanguageError {
+    pub(crate) fn error(&self, problem: LanguageProblem) -> LanguageError {
         LanguageError { offset: self.offset, problem }
     }
 
-    pub(super) fn expected(&self, expected: &'static str) -> LanguageError {
+    pub(crate) fn expected(&self, expected: &'static str) -> LanguageError {
         let found = match self.rest().chars().next() {
             Some(character) => format!("{character:?}"),
             None => "the end".to_owned(),
@@ -116,19 +116,19 @@ impl<'a> Cursor<'a> {
         self.error(LanguageProblem::Expected { expected, found })
     }
 
-    pub(super) fn skip_spaces(&mut self) {
+    pub(crate) fn skip_spaces(&mut self) {
         self.offset += self.rest().len() - self.rest().trim_start_matches([' ', '\t', '\n', '\r']).len();
     }
 
     /// Consumes a symbol if it comes next.
-    pub(super) fn take(&mut self, mark: &str) -> bool {
+    pub(crate) fn take(&mut self, mark: &str) -> bool {
         let comes = self.rest().starts_with(mark);
         self.offset += if comes { mark.len() } else { 0 };
         comes
     }
 
     /// Consumes white space and a symbol if they come next.
-    pub(super) fn take_spaced(&mut self, mark: &str) -> bool {
+    pub(crate) fn take_spaced(&mut self, mark: &str) -> bool {
         let before = self.offset;
         self.skip_spaces();
         let comes = self.take(mark);
@@ -137,7 +137,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Consumes white space and a word, in upper or lower case, if they come next.
-    pub(super) fn take_word(&mut self, word: &str) -> bool {
+    pub(crate) fn take_word(&mut self, word: &str) -> bool {
         let before = self.offset;
         self.skip_spaces();
         let comes = self.bare().is_some_and(|found| found.eq_ignore_ascii_case(word));
@@ -146,7 +146,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Consumes a bare name: letters, digits, `_`, `$`, and `-` after the first character.
-    pub(super) fn bare(&mut self) -> Option<&'a str> {
+    pub(crate) fn bare(&mut self) -> Option<&'a str> {
         let rest = self.rest();
         let plain = |character: char| character.is_alphanumeric() || matches!(character, '_' | '$');
         if !rest.starts_with(plain) {
@@ -158,7 +158,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Consumes a bare or JSON-quoted name.
-    pub(super) fn name(&mut self, expected: &'static str) -> Result<String, LanguageError> {
+    pub(crate) fn name(&mut self, expected: &'static str) -> Result<String, LanguageError> {
         if let Some(bare) = self.bare() {
             return Ok(bare.to_owned());
         }
@@ -183,7 +183,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Consumes a text in SQL quotes: `'it''s'`.
-    pub(super) fn sql_text(&mut self) -> Result<Option<String>, LanguageError> {
+    pub(crate) fn sql_text(&mut self) -> Result<Option<String>, LanguageError> {
         if !self.rest().starts_with('\'') {
             return Ok(None);
         }
@@ -210,7 +210,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Consumes the characters that may belong to a number.
-    pub(super) fn number_text(&mut self) -> &'a str {
+    pub(crate) fn number_text(&mut self) -> &'a str {
         let rest = self.rest();
         let part = |character: char| character.is_ascii_alphanumeric() || matches!(character, '+' | '-' | '.');
         let length = rest.find(|character| !part(character)).unwrap_or(rest.len());
@@ -218,7 +218,7 @@ impl<'a> Cursor<'a> {
         rest.get(..length).unwrap_or_default()
     }
 
-    pub(super) fn end(&mut self, expected: &'static str) -> Result<(), LanguageError> {
+    pub(crate) fn end(&mut self, expected: &'static str) -> Result<(), LanguageError> {
         self.skip_spaces();
         if self.rest().is_empty() { Ok(()) } else { Err(self.expected(expected)) }
     }

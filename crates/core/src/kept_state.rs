@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::Hole;
-use crate::forget::{Progress, Request};
+use crate::forget_record::{Progress, Request};
+use crate::hole::Hole;
 use crate::view::View;
 use crate::{Clock, Hlc, StreamId, as_text};
 

@@ -9,17 +9,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use uuid::Uuid;
 
-use super::columns::{Column, Selector, Source};
-use super::definition::View;
 use super::ignored::{FURTHER_EVENTS, Ignored};
-use super::path::{EventView, Path, PathSegment, Root};
-use super::reading::{Reading, RowEffect};
 use super::type_schemas::TypeSchemas;
 use super::undefined_types::OWN_PREFIX;
 use crate::datum::Datum;
 use crate::fold::{Effect, Operation};
+use crate::path::{EventView, Path, PathSegment, Root};
 use crate::tracked::CARRIED;
 use crate::upcast::Upcasts;
+use crate::view::{Column, Reading, RowEffect, Selector, Source, View};
 
 /// Minimum letters of the longer name for a wrong letter to count as a slip.
 const LETTERS_MIN: usize = 3;
