@@ -141,8 +141,9 @@ pub enum Progress {
     Unread,
     /// A peer that was sent the events has never answered.
     Unanswered,
-    /// Late events wait to be named by their authors.
-    LateEvents,
+    /// Stragglers wait to be named by their authors.
+    #[serde(rename = "late_events")]
+    Stragglers,
     /// The kept state of a view may have the content.
     Kept,
     /// Rows of other tables refer to the forgotten row.
@@ -205,8 +206,8 @@ pub struct Request {
     pub first: Record,
     /// All orders, that one first.
     pub records: Vec<Record>,
-    /// Late events that no order names yet. Only [`crate::members::Members::requests`] looks for them.
-    pub(crate) late: Vec<Dot>,
+    /// Stragglers that no order names yet. Only [`crate::members::Members::requests`] looks for them.
+    pub(crate) stragglers: Vec<Dot>,
     /// Members that need no recall of an order, with its dot. Only that function looks for them too.
     pub(crate) spared: BTreeSet<(SiteId, Dot)>,
     /// Something outside the stream that may still have the content.
@@ -231,10 +232,10 @@ impl Request {
     pub(crate) fn held_up(&self) -> Progress {
         self.kept.max(match self.obstacle {
             Some(Obstacle::Tables(_)) => Progress::Referred,
-            _ if !self.late.is_empty() => Progress::LateEvents,
+            _ if !self.stragglers.is_empty() => Progress::Stragglers,
             Some(Obstacle::Consumers(_)) if self.recorded() == Progress::Destroyed => Progress::Unread,
             Some(Obstacle::Peers(_)) if self.recorded() == Progress::Destroyed => Progress::Unanswered,
-            Some(Obstacle::Gap) => Progress::LateEvents,
+            Some(Obstacle::Gap) => Progress::Stragglers,
             Some(Obstacle::Parts | Obstacle::Waiting) => Progress::OpenTransaction,
             _ => Progress::Destroyed,
         })
@@ -298,7 +299,7 @@ pub fn requests(mut records: Vec<Record>) -> Vec<Request> {
         let new = || Request {
             first: record.clone(),
             records: Vec::new(),
-            late: Vec::new(),
+            stragglers: Vec::new(),
             spared: BTreeSet::new(),
             obstacle: None,
             kept: Progress::Destroyed,

@@ -17,7 +17,7 @@
 //! | `request` | the owner's actions: forget, stop, approve, restore |
 //! | `other_keys` | the other keys that a row of a tracked table has had |
 //! | `recall` | the way of an order to sites that do not get its stream |
-//! | `late` | events whose authors had not seen the order |
+//! | `stragglers` | events whose authors had not seen the order |
 //! | `restored` | orders whose content was appended again |
 //! | `upkeep` | the way to destruction |
 //! | `destroy` | removal of originals, and of keys from orders |
@@ -26,13 +26,13 @@ mod content;
 mod destroy;
 mod hide;
 mod keep;
-mod late;
 mod order;
 mod other_keys;
 mod outline;
 mod recall;
 mod request;
 pub(crate) mod restored;
+mod stragglers;
 #[cfg(test)]
 mod tests;
 mod upkeep;
@@ -52,7 +52,6 @@ pub use content::{Content, is_shortened};
 pub use destroy::drop_keys;
 pub use hide::{UNEXPLAINED, fill_in, hide, learn, unexplained};
 pub use keep::Keep;
-pub(crate) use late::late_dots;
 pub use order::{Order, is_order};
 pub use other_keys::{OtherKey, former_keys, later_key};
 pub use outline::{has_outline, is_blank, outline};
@@ -61,6 +60,7 @@ pub use request::{
     EVENTS_MAX, ForgetError, Forgotten, Orders, Target, decide, forget, requests_of, restore, restore_under,
     restored_id,
 };
+pub(crate) use stragglers::straggler_dots;
 pub use upkeep::{UpkeepInput, run_due};
 
 /// Default time between the arrival of an order and the destruction of the originals.

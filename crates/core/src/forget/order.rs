@@ -23,7 +23,7 @@ const BYTES_MAX: usize = 256 << 10;
 pub struct Order {
     /// Id of the request's first order, unless this is it.
     pub of: Option<Uuid>,
-    /// The key whose late events are to be forgotten too.
+    /// The key whose stragglers are to be forgotten too.
     pub key: Option<String>,
     /// Paths to the parts that stay.
     pub keep: Vec<String>,

@@ -40,7 +40,7 @@ pub struct Recall {
     /// Paths to the parts that stay.
     #[serde(default)]
     keep: Vec<String>,
-    /// True if the events have one key, whose late events are to be forgotten too.
+    /// True if the events have one key, whose stragglers are to be forgotten too.
     #[serde(default)]
     pub(crate) by_key: bool,
     /// True if the recall only says that all members have carried the request out.

@@ -41,7 +41,7 @@ pub struct Forgotten {
     former_keys: Vec<String>,
     /// Former keys whose events this site has dropped.
     dropped_keys: BTreeSet<String>,
-    /// Earlier requests by key that this one makes stricter, each with true if late events may still come.
+    /// Earlier requests by key that this one makes stricter, each with true if stragglers may still come.
     narrowed: Vec<(Uuid, bool)>,
 }
 

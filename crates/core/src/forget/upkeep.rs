@@ -1,6 +1,6 @@
-//! Takes a request through its stages: review, late events, destruction.
+//! Takes a request through its stages: review, stragglers, destruction.
 //!
-//! Invariant: an order counts as destroyed only if no original, no late event and no open transaction can have content
+//! Invariant: an order counts as destroyed only if no original, no straggler and no open transaction can have content
 //! that it takes.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 use super::destroy::Concerned;
-use super::late::late_events;
 use super::other_keys::{Follow, other_keys};
 use super::request::{give, left_of, named_by};
+use super::stragglers::find_stragglers;
 use super::{
     Decision, Keep, LogMut, Order, Progress, Receipt, Record, Request, Target, has_seen, is_order, is_shortened,
     only_key, requests,
@@ -39,7 +39,7 @@ pub struct UpkeepInput {
 
 impl UpkeepInput {
     /// Returns a day, or the waiting time if that is shorter: the pause between acknowledgements, and the time for
-    /// which a late event is left to its author.
+    /// which a straggler is left to its author.
     pub fn day_ms(&self) -> u64 {
         self.forget_after_ms.min(DAY_MS)
     }
@@ -94,12 +94,13 @@ impl<L: LogMut> Upkeep<'_, L> {
             return self.log.put_record(&pulled_back).map(|()| false);
         }
         let (first, site) = (&request.first, self.log.site());
-        let mut late = late_events(self.log, request, of_key)?;
-        let has_late = !late.is_empty();
+        let mut stragglers = find_stragglers(self.log, request, of_key)?;
+        let has_stragglers = !stragglers.is_empty();
         let day_ms = self.situation.day_ms();
-        late.retain(|event| event.dot.site == site || self.has_come(first.since_ms.max(event.hlc.millis()) + day_ms));
-        if !late.is_empty() {
-            return self.follow_up(first, &late).map(|()| false);
+        stragglers
+            .retain(|event| event.dot.site == site || self.has_come(first.since_ms.max(event.hlc.millis()) + day_ms));
+        if !stragglers.is_empty() {
+            return self.follow_up(first, &stragglers).map(|()| false);
         }
         let (mut has_destroyed, mut after) = (false, Vec::new());
         for before in &request.records {
@@ -135,7 +136,7 @@ impl<L: LogMut> Upkeep<'_, L> {
             record.progress = match record.hindrance() {
                 _ if is_pending => Progress::Pending,
                 Some(hindrance) if !record.is_destroyed => hindrance,
-                _ if has_late => Progress::LateEvents,
+                _ if has_stragglers => Progress::Stragglers,
                 _ if !record.is_destroyed => Progress::Waiting,
                 _ if !record.is_settled => Progress::OpenTransaction,
                 _ => Progress::Destroyed,
@@ -213,7 +214,7 @@ impl<L: LogMut> Upkeep<'_, L> {
 
     /// Forgets a row under the other keys that the site of the request did not know. Returns true if there are any.
     ///
-    /// Any site follows the former keys whose events that site has dropped. The keys of a late event are followed by
+    /// Any site follows the former keys whose events that site has dropped. The keys of a straggler are followed by
     /// its author, and by the site of the request, for authors that lack the request.
     fn follow_changed_keys<'e>(
         &mut self,
@@ -228,11 +229,11 @@ impl<L: LogMut> Upkeep<'_, L> {
         }
         let Some(order) = self.log.event(&first.dot)? else { return Ok(false) };
         let context = self.log.epoch_clock(&order.epoch_id())?.unwrap_or_default();
-        let (seen, mut late): (Vec<&Event>, _) = originals
+        let (seen, mut stragglers): (Vec<&Event>, _) = originals
             .filter(|event| event.key == first.key)
             .partition(|event| has_seen(&order, &context, &event.dot, event.hlc));
-        late.retain(|event| record.id != first.id && [event.dot.site, first.dot.site].contains(&site));
-        let mut others = other_keys(self.log, late.into_iter().cloned().collect(), Follow::EarlierAndLater)?;
+        stragglers.retain(|event| record.id != first.id && [event.dot.site, first.dot.site].contains(&site));
+        let mut others = other_keys(self.log, stragglers.into_iter().cloned().collect(), Follow::EarlierAndLater)?;
         others.extend(other_keys(
             self.log,
             seen.into_iter().cloned().map(Carried::as_insert).collect(),

@@ -7,7 +7,7 @@ use uuid::Uuid;
 use super::Members;
 use super::returned::returned;
 use crate::bundle::{WireLimits, decode_bundle};
-use crate::forget::{Decision, Obstacle, Progress, Request, is_order, is_shortened, late_dots, requests};
+use crate::forget::{Decision, Obstacle, Progress, Request, is_order, is_shortened, requests, straggler_dots};
 use crate::log::Log;
 use crate::sync::transfer::Transfers;
 use crate::{Clock, Dot, Event, StreamId};
@@ -28,12 +28,12 @@ pub struct Readers {
 }
 
 impl Members {
-    /// Returns all requests, with their late events and with the readers that may still have the content.
+    /// Returns all requests, with their stragglers and with the readers that may still have the content.
     pub fn requests<L: Log>(&self, log: &L, readers: &Readers) -> Result<Vec<Request>, L::Error> {
         let mut requests = requests(log.records()?);
-        let late = late_dots(log, &requests)?;
-        for (request, late) in requests.iter_mut().zip(late) {
-            request.late = late;
+        let stragglers = straggler_dots(log, &requests)?;
+        for (request, stragglers) in requests.iter_mut().zip(stragglers) {
+            request.stragglers = stragglers;
             request.kept = self.kept.iter().map(|kept| kept.progress(request)).fold(Progress::Destroyed, Progress::max);
             request.spared = self.spared(log, request)?;
             // Whoever began to read afterwards has got nothing.

@@ -256,7 +256,7 @@ impl Members {
                 (worst, knows_key) = (worst.max(Some(progress)), knows_key || !lacks_key && last.holds(dot));
             }
         }
-        if !is_heard && request.late.iter().any(|dot| last.may_hold(dot)) {
+        if !is_heard && request.stragglers.iter().any(|dot| last.may_hold(dot)) {
             return Some(ErasureState::Recalled);
         }
         let is_unseen = |head: Dot| {

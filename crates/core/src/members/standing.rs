@@ -98,7 +98,7 @@ impl ErasureState {
             ErasureState::Heard(Progress::Destroyed) => return None,
             ErasureState::Heard(Progress::OpenTransaction) => "a transaction from before the order is still open",
             ErasureState::Heard(Progress::Waiting) => "the waiting time is not over",
-            ErasureState::Heard(Progress::LateEvents) => "it shows events whose authors have not heard of the order",
+            ErasureState::Heard(Progress::Stragglers) => "it shows events whose authors have not heard of the order",
             ErasureState::Heard(Progress::Stopped) => "its owner has stopped the destruction",
             ErasureState::Heard(Progress::Untrusted) => {
                 "the order needs approval: it came from a peer with accept = own"
@@ -328,7 +328,7 @@ fn own_standing(request: &Request) -> ErasureState {
         (Progress::OpenTransaction, Some(obstacle @ (Obstacle::Parts | Obstacle::Waiting))) => {
             ErasureState::HeldUp(obstacle.clone())
         }
-        (Progress::LateEvents, Some(Obstacle::Gap)) => ErasureState::HeldUp(Obstacle::Gap),
+        (Progress::Stragglers, Some(Obstacle::Gap)) => ErasureState::HeldUp(Obstacle::Gap),
         (progress, _) => ErasureState::of(request, progress),
     }
 }

@@ -101,7 +101,7 @@ impl<'a> ClosedHistory<'a> {
             return Ok(None);
         }
         let (mut stable, run) = (counted.event.hlc, (site, counted.event.dot.lane.run()));
-        // A third site may hold late events of a revoked one, which the closing site will never have or wait for.
+        // A third site may hold revoked events, which the closing site will never have or wait for.
         let is_bystander = ![site, self.site()].contains(&log.site());
         let unseen = self.held.difference(&counted.context);
         let unseen = unseen.restrict(|author, _| !(is_bystander && self.members.is_revoked(author)));
@@ -135,7 +135,7 @@ impl<'a> ClosedHistory<'a> {
             // The events that came before the closing have gone wherever it has, unless a filter stops them.
             if self.is_scope() || has_events || !self.closing.has_events {
                 let theirs = consent.iter().fold(seen, |seen, consent| seen.join(&consent.own));
-                // The late events of a revoked site may never come here, and are reverted if they do.
+                // Revoked events may never come here, and are reverted if they do.
                 let theirs = theirs.restrict(|author, _| !self.members.is_revoked(author));
                 let is_here = log.site() != self.site() || theirs <= self.held;
                 limits.push((self.limit_of(log, site)?.filter(|_| is_here).unwrap_or(Hlc::MIN), site));

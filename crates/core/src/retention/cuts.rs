@@ -5,7 +5,7 @@
 use uuid::Uuid;
 
 use super::RetainedLog;
-use crate::forget::{ForgetError, Request, late_dots, requests};
+use crate::forget::{ForgetError, Request, requests, straggler_dots};
 use crate::hole::Hole;
 use crate::log::{Log, NewEvent};
 use crate::stream_name::system_stream;
@@ -71,15 +71,15 @@ pub fn uncovered<'a>(cut: Option<&Cut>, holes: &'a [Hole]) -> Option<&'a Hole> {
 
 /// Returns the events of a stream that orders to forget have yet to name. A row that is carried meanwhile would look as
 /// if it were written after the order, and stay.
-pub fn late_events<L: Log>(log: &L, stream: StreamId) -> Result<Vec<Dot>, L::Error> {
+pub fn stragglers<L: Log>(log: &L, stream: StreamId) -> Result<Vec<Dot>, L::Error> {
     let mut requests = requests(log.records()?);
     requests.retain(|request| request.first.dot.stream == stream);
-    Ok(late_dots(log, &requests)?.concat())
+    Ok(straggler_dots(log, &requests)?.concat())
 }
 
-/// Returns the carried rows among the [`late_events`]. A cut that knows one would bring a forgotten row back.
-pub fn late_rows<L: Log>(log: &L, stream: StreamId) -> Result<Vec<Dot>, L::Error> {
-    let events = late_events(log, stream)?.iter().map(|dot| log.event(dot)).collect::<Result<Vec<_>, _>>()?;
+/// Returns the carried rows among the [`stragglers`]. A cut that knows one would bring a forgotten row back.
+pub fn straggler_rows<L: Log>(log: &L, stream: StreamId) -> Result<Vec<Dot>, L::Error> {
+    let events = stragglers(log, stream)?.iter().map(|dot| log.event(dot)).collect::<Result<Vec<_>, _>>()?;
     Ok(events.iter().flatten().filter(|event| event.kind == CARRIED).map(|event| event.dot).collect())
 }
 
@@ -94,8 +94,8 @@ pub fn cut_to_restore<L: RetainedLog<Error: From<ForgetError>>>(
         return Ok(None);
     }
     let (order, held) = (&request.first, log.clock()?);
-    let (holes, late) = (log.holes(Some(order.dot.stream))?, late_rows(log, order.dot.stream)?);
-    match cuts.usable(&held, &holes).rfind(|cut| !late.iter().chain([&order.dot]).any(|dot| cut.knows(dot))) {
+    let (holes, stragglers) = (log.holes(Some(order.dot.stream))?, straggler_rows(log, order.dot.stream)?);
+    match cuts.usable(&held, &holes).rfind(|cut| !stragglers.iter().chain([&order.dot]).any(|dot| cut.knows(dot))) {
         None if uncovered(None, &holes).is_some() => Err(ForgetError::Gone(order.request).into()),
         cut => Ok(cut),
     }

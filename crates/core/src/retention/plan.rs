@@ -7,7 +7,7 @@ use uuid::Uuid;
 use super::group::ScopeHolders;
 use super::setting::window_at;
 use super::witness::Testimony;
-use super::{Blocker, Cuts, Gate, RetainedLog, Setting, Settings, is_tracked, late_rows, uncovered};
+use super::{Blocker, Cuts, Gate, RetainedLog, Setting, Settings, is_tracked, straggler_rows, uncovered};
 use crate::fold::REVERTED;
 use crate::forget::{Content, Record};
 use crate::hole::{Cause, Hole, next_hole};
@@ -143,7 +143,7 @@ impl Plan {
         let pins =
             |order: &Record| order.is_hindered() && usable.iter().filter(is_old).any(|cut| cut.knows(&order.dot));
         self.awaits_order = restorable.iter().any(pins);
-        let mut unsettled = late_rows(log, self.setting.stream_id())?;
+        let mut unsettled = straggler_rows(log, self.setting.stream_id())?;
         unsettled.extend(restorable.iter().map(|order| order.dot));
         let cut = match usable.iter().filter(is_old).rfind(|cut| !unsettled.iter().any(|dot| cut.knows(dot))) {
             None if uncovered(None, &self.holes).is_some() => {

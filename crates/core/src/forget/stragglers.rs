@@ -1,4 +1,4 @@
-//! Late events: those about the key of a request whose authors had not seen it.
+//! Stragglers: events about the key of a request whose authors had not seen it.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -12,25 +12,25 @@ use crate::log::Log;
 use crate::tracked::{CARRIED, Carried, INSERTED, LATE};
 use crate::{Dot, Event, Hlc};
 
-/// Returns the dots of the late events of each request.
-pub(crate) fn late_dots<L: Log>(log: &L, requests: &[Request]) -> Result<Vec<Vec<Dot>>, L::Error> {
+/// Returns the dots of the stragglers of each request.
+pub(crate) fn straggler_dots<L: Log>(log: &L, requests: &[Request]) -> Result<Vec<Vec<Dot>>, L::Error> {
     let mut by_key = BTreeMap::<_, Vec<&Request>>::new();
     for request in requests {
         by_key.entry((request.first.dot.stream, &request.first.key)).or_default().push(request);
     }
     let of_request = |request: &Request| {
         let of_key = by_key.get(&(request.first.dot.stream, &request.first.key)).map_or(&[][..], Vec::as_slice);
-        Ok(late_events(log, request, of_key)?.iter().map(|event| event.dot).collect())
+        Ok(find_stragglers(log, request, of_key)?.iter().map(|event| event.dot).collect())
     };
     requests.iter().map(of_request).collect()
 }
 
 /// Returns the events about a request's key whose authors had not seen the request, and which it does not name yet.
-pub(super) fn late_events<L: Log>(log: &L, request: &Request, of_key: &[&Request]) -> Result<Vec<Event>, L::Error> {
+pub(super) fn find_stragglers<L: Log>(log: &L, request: &Request, of_key: &[&Request]) -> Result<Vec<Event>, L::Error> {
     let Request { first, records, .. } = request;
     let Some(key) = &first.key else { return across_cuts(log, request) };
     let others = of_key.iter().copied().filter(|other| other.first.request != first.request);
-    let (mut late, mut contexts) = (Vec::new(), BTreeMap::new());
+    let (mut stragglers, mut contexts) = (Vec::new(), BTreeMap::new());
     for event in events_about(log, first.dot.stream, key, others)? {
         // Without the first order, a site cannot tell whether others had seen it. Once the key was removed, others
         // may have begun a new life of it without ever getting the order.
@@ -42,15 +42,16 @@ pub(super) fn late_events<L: Log>(log: &L, request: &Request, of_key: &[&Request
             Entry::Vacant(entry) => entry.insert(log.epoch_clock(&event.epoch_id())?.unwrap_or_default()),
         };
         // The author of a change to a tracked table has seen only what the row showed.
-        let row_late_since = text(object(&event.meta).get(LATE)).and_then(|hlc| hlc.parse::<Hlc>().ok());
+        let row_delayed_since = text(object(&event.meta).get(LATE)).and_then(|hlc| hlc.parse::<Hlc>().ok());
         let is_seen = |record: &Record| {
-            row_late_since.is_none_or(|since| record.hlc < since) && has_seen(&event, context, &record.dot, record.hlc)
+            row_delayed_since.is_none_or(|since| record.hlc < since)
+                && has_seen(&event, context, &record.dot, record.hlc)
         };
         if !records.iter().any(is_seen) {
-            late.push(event);
+            stragglers.push(event);
         }
     }
-    if late.is_empty() { Ok(late) } else { not_taken(log, request, late) }
+    if stragglers.is_empty() { Ok(stragglers) } else { not_taken(log, request, stragglers) }
 }
 
 /// Returns the events that a request by ids has missed because of a cut: other carried rows of the rows that it names,
