@@ -9,8 +9,8 @@ those of the lowest folders only to the folders that ROOMS lists. All imports of
 
 The table in crates/core/src/lib.rs lists the modules of that crate, the lowest first. No import may run against it.
 
-An import counts for the file that defines the item, not for a mod.rs that re-exports it. The source must be formatted by
-`cargo fmt`, so that the items of a module begin in the first column.
+An import counts for the file that defines the item, not for a mod.rs that re-exports it. The source must be formatted
+by `cargo fmt`, so that the items of a module begin in the first column.
 """
 
 import re
@@ -67,8 +67,8 @@ def used(tree: str) -> Iterator[tuple[Name, str]]:
     """Yields every path that a `use` declaration imports, with its name in the module."""
     prefix, brace, group = tree.partition("{")
     if not brace:
-        path, _, alias = tree.partition(" as ")
-        segments = tuple(path.strip().split("::"))
+        text, _, alias = tree.partition(" as ")
+        segments = tuple(text.strip().split("::"))
         yield segments, alias.strip() or segments[-1]
         return
     base = tuple(segment.strip() for segment in prefix.split("::") if segment.strip())
@@ -108,7 +108,9 @@ class Crate:
         for name, module in self.modules.items():
             # The items of other crates are unknown.
             module.globs = [
-                glob for glob in module.globs if glob[0] in ("crate", "self", "super") or (*name, glob[0]) in self.modules
+                glob
+                for glob in module.globs
+                if glob[0] in ("crate", "self", "super") or (*name, glob[0]) in self.modules
             ]
 
     def imports(self) -> Imports:
@@ -121,7 +123,7 @@ class Crate:
         return found
 
     def definer(self, module: Name, path: Name, met: frozenset[tuple[Name, Name]] = frozenset()) -> Name | None:
-        """Returns the module that defines the item at a path; None for a module itself, and for items of other crates."""
+        """Returns the module that defines the item at a path; None for a module itself, and in other crates."""
         if path[0] in ("crate", "$crate"):
             module, path = (), path[1:]
         while path and path[0] in ("self", "super"):
@@ -221,7 +223,7 @@ def keeps_order_of_core(crate: Crate) -> bool:
     order = TABLE_ROW.findall((ROOT / "crates/core/src/lib.rs").read_text())
     modules = {name: module for name, module in crate.modules.items() if name}
     if differing := {name[0] for name in modules} ^ set(order):
-        print(f"the table in crates/core/src/lib.rs must list exactly its modules; it differs in: {', '.join(sorted(differing))}")
+        print(f"the table in crates/core/src/lib.rs differs from its modules in: {', '.join(sorted(differing))}")
         return False
     modules = {name: module for name, module in modules.items() if name not in (("health",), ("view",))}  # MOVED
     upwards = set()
