@@ -324,6 +324,9 @@ lint-circles:
 lint-comments:
 	tests/lint/doc-comments.py
 
+lint-lets:
+	tests/lint/paired-lets.py
+
 lint-tests:
 	tests/lint/tests-are-listed.sh
 

@@ -83,7 +83,7 @@ TIERS = {
         Part("rust-documents", "cargo test --doc --workspace"),
     ],
     "lint": [
-        *map(lint, ["format", "size", "circles", "comments", "tests", "shell", "python", "workflows", "sql"]),
+        *map(lint, ["format", "size", "circles", "comments", "lets", "tests", "shell", "python", "workflows", "sql"]),
         *map(lint, ["dependencies", "clippy", "core", "library"]),
     ],
 }
