@@ -12,7 +12,8 @@ use crate::pg::guc::GucGuard;
 use crate::pg::{spi, subtransaction, wal};
 use crate::replication::standby_slots;
 use crate::{catalog, forget, migration, replication, retention, self_check, sql_function, tracking, trust, view};
-use gundb_core::health::{Check, Code, Facts, Finding, Problem, Tool};
+use gundb_core::health::{Check, Code, Finding, Problem, Tool};
+use gundb_core::health_facts::Facts;
 use gundb_site::read_copies;
 use std::collections::BTreeSet;
 

@@ -20,7 +20,7 @@ use crate::view::fold::is_noted;
 use crate::view::online_build::with_stream;
 use crate::view::table::ViewTable;
 use crate::{catalog, sql_function};
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::stream_name::SYSTEM_STREAM;
 use pgrx::pg_sys::{self, Oid};
 use std::collections::HashSet;
 use std::collections::{BTreeMap, BTreeSet};

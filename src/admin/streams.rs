@@ -24,7 +24,7 @@ use crate::view::table::ViewTable;
 use crate::{monitoring, projection, settings, sql_function};
 use gundb_core::limits::TYPE_BYTES_MAX;
 use gundb_core::schema::Schema;
-use gundb_core::sync::filter::{SCHEMA_STREAM, SYSTEM_STREAM};
+use gundb_core::stream_name::{SCHEMA_STREAM, SYSTEM_STREAM};
 use pgrx::pg_sys::{self, Datum, Oid};
 
 sql_function! {

@@ -5,7 +5,7 @@ use crate::catalog::{self, Following, OutstandingStep, STEP_MADE, SchemaNote};
 use crate::error::Result;
 use crate::log::run;
 use gundb_core::apply::{Verdict, Wait};
-use gundb_core::sync::filter::SCHEMA_STREAM;
+use gundb_core::stream_name::SCHEMA_STREAM;
 use gundb_core::{Event, SiteId, StreamId};
 
 #[derive(Clone, Copy, Default)]

@@ -10,7 +10,7 @@ use crate::state::shared::{self, Running};
 use crate::state::stream::{self, Stream};
 use crate::view::duplicate_ids::Probe;
 use gundb_core::apply::{BlockedTransactions, LaneHead, Receiver, Refusal};
-use gundb_core::retention::Hole;
+use gundb_core::hole::Hole;
 use gundb_core::{Chain, Clock, Dot, Epoch, EpochRecord, Event, Hlc, Lane, Run, SiteId, StreamId, TransactionId};
 use gundb_trust::signatures::lane_of;
 use pgrx::pg_sys;

@@ -13,7 +13,7 @@ use crate::state::change_log::{self, Change};
 use crate::state::shared::DatabaseSlot;
 use crate::state::{last_writers, replica_mode};
 use gundb_core::apply::Receiver;
-use gundb_core::sync::filter::system_stream;
+use gundb_core::stream_name::system_stream;
 use gundb_core::{Clock, Dot, Event, Hlc, Lane, SiteId, StreamId};
 use pgrx::PgMemoryContexts;
 use std::collections::{BTreeMap, BTreeSet};

@@ -7,7 +7,8 @@ use crate::catalog::{Feature, StreamTable, lookup, scoped_in, streams, tracked_a
 use crate::error::{Result, internal};
 use crate::pg::datum::bytes_of;
 use crate::pg::spi::arg;
-use gundb_core::retention::{Hole, uncovered};
+use gundb_core::hole::Hole;
+use gundb_core::retention::uncovered;
 use gundb_core::tracked::Cut;
 use gundb_core::{SiteId, StreamId};
 use std::collections::BTreeSet;

@@ -8,8 +8,8 @@ use crate::pg::spi::{self, Mode, Row, arg, as_owner};
 use gundb_core::definitions::{self, EVENT_DEFINED, STREAM_DECLARED};
 use gundb_core::retry::RETRY_PAUSE_MAX;
 use gundb_core::schema::Schema;
-use gundb_core::sync::filter::{SYSTEM_STREAM, system_stream};
-use gundb_core::view::TypeSchemas;
+use gundb_core::stream_name::{SYSTEM_STREAM, system_stream};
+use gundb_core::view_warnings::TypeSchemas;
 use gundb_core::{SiteId, StreamId};
 use gundb_site::definitions::{Author, EventType, EventTypes, SITE_NAMED, SiteNames};
 use pgrx::pg_sys::Oid;
@@ -63,7 +63,7 @@ pub(super) fn define(kind: &str, key: &str, data_sql: &str, args: &[spi::Arg]) -
 }
 
 /// Appends a definition that core has made, under a new id.
-pub fn append_definition(event: &gundb_core::forget::NewEvent) -> Result<()> {
+pub fn append_definition(event: &gundb_core::log::NewEvent) -> Result<()> {
     define(&event.kind, event.key.as_deref().unwrap_or_default(), "$3::jsonb", &[arg::text(&event.data)])
 }
 

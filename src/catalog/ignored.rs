@@ -1,4 +1,4 @@
-//! `gundb.ignored_event`: the [notes](gundb_core::view::ignored) of events that a view or a tracked table ignores.
+//! `gundb.ignored_event`: the [notes](gundb_core::view_warnings::ignored) of events that a view or a tracked table ignores.
 //!
 //! Must hold: appenders neither wait for each other here, nor fail at SERIALIZABLE.
 
@@ -8,7 +8,7 @@ use crate::error::Result;
 use crate::pg::datum::{text_of, uuid_bytes};
 use crate::pg::scan::{self, Visibility};
 use crate::pg::spi::{Mode, arg};
-use gundb_core::view::ignored::{Ignored, Notes, new_notes};
+use gundb_core::view_warnings::ignored::{Ignored, Notes, new_notes};
 use pgrx::pg_sys::{self, Oid};
 use uuid::Uuid;
 

@@ -103,7 +103,7 @@ pub fn pending() -> Result<impl Iterator<Item = &'static Monitored>> {
         .iter()
         .chain([staged])
         .chain(Feature::ViewNotes.is_installed().then_some(&FAILED_ROWS))
-        .chain(Feature::SharedTables.is_installed().then_some(&LATE_ROWS))
+        .chain(Feature::SharedTables.is_installed().then_some(&DELAYED_ROWS))
         .chain(super::forgets()?.then_some(&FORGET_DUE)))
 }
 
@@ -155,7 +155,7 @@ macro_rules! entries_of_relations {
     };
 }
 
-const LATE_ROWS: Monitored = Monitored {
+const DELAYED_ROWS: Monitored = Monitored {
     tables: &["table_late"],
     statement: entries_of_relations!(
         "row",

@@ -7,7 +7,8 @@ use super::argument::{dots, hlc_arg, lane_arg, text_array_arg};
 use crate::catalog::{Feature, StreamTable, lookup, table_label};
 use crate::error::{Result, internal};
 use crate::pg::spi::{Arg, Mode, Row, arg};
-use gundb_core::retention::{Cause, Hole, Removal};
+use gundb_core::retention::Removal;
+use gundb_core::hole::{Cause, Hole};
 use gundb_core::sync::filter::Filter;
 use gundb_core::{Chain, Dot, Hlc, Lane, LaneKey, SiteId, StreamId};
 use gundb_site::versions::{self, Counts, UnknownVersion};
@@ -38,7 +39,7 @@ pub fn holes_of_lane(&LaneKey { site, stream, lane }: &LaneKey) -> Result<Vec<Ho
 
 /// Returns the chain from which an event follows, if a hole has all events between the seq `after` and that event.
 pub fn chain_before(after: u64, dot @ &Dot { site, stream, lane, .. }: &Dot) -> Result<Option<Chain>> {
-    Ok(gundb_core::retention::chain_before(&holes_of_lane(&LaneKey { site, stream, lane })?, after, dot))
+    Ok(gundb_core::hole::chain_before(&holes_of_lane(&LaneKey { site, stream, lane })?, after, dot))
 }
 
 /// Saves a statement for the streams that have no holes.

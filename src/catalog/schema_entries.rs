@@ -7,7 +7,7 @@ use crate::error::{Error, Result, state};
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
 use gundb_core::forget::HASH;
 use gundb_core::migration::SCHEMA_REPORTED;
-use gundb_core::sync::filter::SCHEMA_STREAM;
+use gundb_core::stream_name::SCHEMA_STREAM;
 use gundb_core::{Clock, Epoch, Hlc, SiteId, StreamId};
 use pgrx::pg_sys::Oid;
 use uuid::Uuid;

@@ -74,8 +74,8 @@ pub fn delete_differing_keys<'a>(stream: StreamId, keys: impl Iterator<Item = &'
     LATEST.run(statement, &[arg::stream(stream), texts(keys.map(Some))])
 }
 
-/// Returns those of these keys of a tracked table that are late by the active snapshot.
-pub fn late_among<'a>(part: super::PartId, keys: impl Iterator<Item = &'a str>) -> Result<BTreeSet<String>> {
+/// Returns those of these keys of a tracked table that are delayed by the active snapshot.
+pub fn delayed_among<'a>(part: super::PartId, keys: impl Iterator<Item = &'a str>) -> Result<BTreeSet<String>> {
     let statement = "SELECT key FROM gundb.table_late
                       WHERE relation = $1 AND key = ANY ($2) AND coalesce(gundb.stream_of(dot) = $3, true)";
     let args = [arg::oid(part.table), texts(keys.map(Some)), part.scope_arg()];

@@ -266,7 +266,7 @@ pub fn delete_waiting_and_refused() -> Result<()> {
         return Ok(());
     }
     super::delete_staged_parts()?;
-    super::delete_late_rows(None)?;
+    super::delete_delayed_rows(None)?;
     Query::caller(Mode::Write).run_once("TRUNCATE gundb.staged, gundb.refused")
 }
 

@@ -8,7 +8,7 @@ use crate::pg::relation;
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, Mode, Row, arg};
 use gundb_core::StreamId;
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::stream_name::SYSTEM_STREAM;
 use pgrx::pg_sys::{self, Oid};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};

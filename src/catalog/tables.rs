@@ -4,7 +4,7 @@ use crate::catalog::query::{Query};
 use crate::catalog::Feature;
 use crate::error::{Error, Result, internal, state};
 use crate::pg::spi::{Mode, arg, Row};
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::stream_name::SYSTEM_STREAM;
 use pgrx::pg_sys::{self, Oid};
 
 /// Schema and name of a stream's table.

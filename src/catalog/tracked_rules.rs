@@ -150,7 +150,7 @@ fn breaches(count: i64, digests: Option<Vec<String>>) -> Breaches {
 }
 
 /// Returns true if the active snapshot shows rows that lack some of their events.
-pub fn has_late_rows() -> Result<bool> {
+pub fn has_delayed_rows() -> Result<bool> {
     let statement = "SELECT FROM gundb.table_late LIMIT 1";
     Query::owner(Mode::Read).exists(statement, &[])
 }

@@ -18,8 +18,9 @@ use crate::state::{shared, transaction};
 use crate::view::online_build::with_stream;
 use gundb_core::Event;
 use gundb_core::forget::{
-    FORGOTTEN, Log, LogMut, NO_SALT, UNEXPLAINED, fill_in, is_order, is_shortened, learn, unexplained,
+    FORGOTTEN, LogMut, NO_SALT, UNEXPLAINED, fill_in, is_order, is_shortened, learn, unexplained,
 };
+use gundb_core::log::Log;
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 

@@ -14,8 +14,9 @@ use crate::tracking::past::untracked_tables;
 use crate::tracking::table::Tracked;
 use crate::tracking::table::text_settings::Settings;
 use crate::view::table::ViewTable;
-use gundb_core::forget::{self, EVENTS_MAX, ForgetError, Log, Record, Target};
-use gundb_core::sync::filter::is_permanent;
+use gundb_core::forget::{self, EVENTS_MAX, ForgetError, Record, Target};
+use gundb_core::log::Log;
+use gundb_core::stream_name::is_permanent;
 use gundb_core::tracked::names::is_named_like_reference;
 use gundb_core::{Event, StreamId};
 use pgrx::pg_sys::Oid;
@@ -456,7 +457,7 @@ pub fn declared_references_to(table: Oid) -> Result<Vec<ForeignKey>> {
 /// Warns if a key that is to be forgotten may name different rows in several scopes.
 pub fn warn_of_namesakes(tracked: &Tracked, key: &str, places: usize) -> Result<()> {
     let with_prefix = tracked.with_prefix(key.to_owned());
-    if places < 2 || catalog::late_stamps(tracked.table.into(), [with_prefix.as_str()].into_iter())?.is_empty() {
+    if places < 2 || catalog::delayed_row_stamps(tracked.table.into(), [with_prefix.as_str()].into_iter())?.is_empty() {
         return Ok(());
     }
     crate::pg::boundary::warning_with_hint(

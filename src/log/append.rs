@@ -15,7 +15,7 @@ use crate::pg::{datum, wal};
 use crate::state::stream::{self, Stream};
 use crate::state::transaction::{self, Stamped};
 use crate::{catalog, settings, sql_function, view};
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::stream_name::SYSTEM_STREAM;
 use gundb_core::{Clock, Dot, SiteId, StreamId};
 use pgrx::pg_sys::{self, Datum, Oid};
 

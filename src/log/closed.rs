@@ -3,7 +3,7 @@
 use crate::catalog;
 use crate::error::Result;
 use crate::pg::boundary;
-use gundb_core::view::undefined_types;
+use gundb_core::view_warnings::undefined_types;
 
 /// Tells the user of each named type that cannot be appended to a stream.
 pub fn tell_undefined<'a>(stream: &str, named: impl IntoIterator<Item = &'a str>) -> Result<()> {

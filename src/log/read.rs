@@ -19,7 +19,7 @@ use crate::pg::spi::{self, Mode, Spi, arg};
 use crate::sql_function;
 use crate::state::stream;
 use gundb_core::forget::FORGOTTEN;
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::stream_name::SYSTEM_STREAM;
 use gundb_core::upcast::Upcasts;
 use gundb_core::{Clock, Dot, EncodedClock, Hlc};
 use pgrx::pg_sys::Datum;

@@ -18,7 +18,7 @@ use crate::tracking::past::revert;
 use crate::{catalog, sql_function};
 use gundb_core::fold::REVERTED;
 use gundb_core::forget::FORGOTTEN;
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::stream_name::SYSTEM_STREAM;
 use gundb_core::view::Revert;
 use gundb_core::{Dot, SiteId};
 use gundb_site::revert::{Refusal, Revert as New, Target, plan};

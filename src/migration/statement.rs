@@ -90,7 +90,7 @@ impl Statements {
         if core::mem::take(&mut self.has_new_table) {
             track_schemas()?;
         }
-        retry_late_rows()?;
+        retry_delayed_rows()?;
         later_rows::raise(part)
     }
 
@@ -146,7 +146,7 @@ fn check_rows(text: &str, statement: Statement) -> Result<()> {
         return Ok(());
     }
     // The rows that a foreign key needs may be those of a table that this step has created.
-    track_schemas().and_then(|()| retry_late_rows())?;
+    track_schemas().and_then(|()| retry_delayed_rows())?;
     if let Some(table) = statement.partitioned_table()? {
         let aside = with_pinned_settings(|| catalog::take_default_rows(table))?;
         return execute(text)
@@ -170,8 +170,8 @@ fn with_pinned_settings<T>(f: impl FnOnce() -> T) -> T {
     f()
 }
 
-fn retry_late_rows() -> Result<()> {
-    catalog::late_tables()?
+fn retry_delayed_rows() -> Result<()> {
+    catalog::delayed_row_tables()?
         .into_iter()
         .try_for_each(|table| trigger::write_all().and_then(|()| merge::retry(table).map(drop)))
 }

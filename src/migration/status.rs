@@ -14,7 +14,7 @@ use crate::tracking::table::outdated_sites;
 use crate::{sql_function, trust};
 use gundb_core::migration::duty::{abridged, why_missing};
 use gundb_core::migration::{Kind, Position, SCHEMA_REPORTED, ancestors};
-use gundb_core::sync::filter::SCHEMA_STREAM;
+use gundb_core::stream_name::SCHEMA_STREAM;
 use gundb_core::{Hlc, SiteId};
 use pgrx::pg_sys::Datum;
 use serde::{Deserialize, Serialize};

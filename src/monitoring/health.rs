@@ -3,7 +3,8 @@
 use crate::error::{Error, Result, state};
 use crate::pg::call::{Call, ret};
 use crate::sql_function;
-use gundb_core::health::{Facts, Finding, Tool};
+use gundb_core::health::{Finding, Tool};
+use gundb_core::health_facts::Facts;
 use pgrx::pg_sys::Datum;
 
 /// Returns the status, the message and the advice of a finding as a function's result.

@@ -11,7 +11,7 @@ use crate::pg::relation;
 use crate::pg::scan::{Scan, Visibility};
 use crate::sql_function;
 use crate::state::shared;
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::stream_name::SYSTEM_STREAM;
 use gundb_core::{Dot, Hlc, Run, SiteId, StreamId};
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::collections::{BTreeMap, BTreeSet};

@@ -7,7 +7,7 @@
 //! to 18). A malformed value gives [`JsonbError::Malformed`], never a panic.
 
 use gundb_core::json::{Json, Limits, Printer, TooLarge};
-use gundb_core::view::{Document, PathSegment};
+use gundb_core::path::{Document, PathSegment};
 use std::borrow::Cow;
 
 /// Maximum depth of nesting. It leaves ample stack.

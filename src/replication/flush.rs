@@ -20,7 +20,7 @@ use crate::replication::status::{is_here, peer_holds, refuse_after_append, wait_
 use crate::replication::{compare, copy_detection, link_configuration, peer, url};
 use crate::sql_function;
 use crate::state::shared;
-use gundb_core::retention::Hole;
+use gundb_core::hole::Hole;
 use gundb_core::retention::Settings;
 use gundb_core::{Clock, SiteId};
 use gundb_trust::Keyring;

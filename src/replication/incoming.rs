@@ -14,7 +14,7 @@ use crate::replication::signatures;
 use crate::state::deferred::DeferredWork;
 use crate::state::{shared, transaction};
 use gundb_core::apply::{Incoming, Verdict};
-use gundb_core::sync::filter::system_stream;
+use gundb_core::stream_name::system_stream;
 use gundb_core::sync::message::Accept;
 use gundb_core::{Event, SiteId, StreamName, Transaction, TransactionId};
 use gundb_replication::Origin;

@@ -14,9 +14,11 @@ use crate::replication::durability;
 use crate::state::appending::appending;
 use crate::state::replica_mode::in_replica_mode;
 use crate::state::{stream, transaction};
-use gundb_core::forget::{Log, NewEvent, Progress, Record};
+use gundb_core::forget::{Progress, Record};
+use gundb_core::log::{Log, NewEvent};
 use gundb_core::retention::refuse_final;
-use gundb_core::sync::filter::{Filter, system_stream};
+use gundb_core::stream_name::system_stream;
+use gundb_core::sync::filter::Filter;
 use gundb_core::{Clock, Dot, Event, SiteId, StreamId};
 use gundb_trust::rights::{Holder, Rights, RightsChange};
 use gundb_trust::{Change, DEFINITIONS_KEY, Decided, Denial, DenialKind, Fingerprint, Invitation, Keyring, revocation};
@@ -227,7 +229,7 @@ fn set_login(role: &str, is_allowed: bool) -> Result<()> {
     boundary::notice_with_hint(format!("could not change role \"{role}\""), &hint)
 }
 
-/// Returns the records of orders to forget, of which those that are late events are not trusted.
+/// Returns the records of orders to forget, of which those that are revoked events are not trusted.
 pub fn distrust(mut records: Vec<Record>) -> Result<Vec<Record>> {
     if records.iter().any(|record| record.progress != Progress::Destroyed) && catalog::Feature::Keys.is_installed() {
         read(|keys| revocation::distrust(keys, &mut records))?;
@@ -239,7 +241,9 @@ pub fn distrust(mut records: Vec<Record>) -> Result<Vec<Record>> {
 fn revert(stream: StreamId, reverts: Vec<NewEvent>) -> Result<()> {
     let streams = catalog::streams()?;
     let table = streams.iter().find(|table| table.stream == stream).ok_or_else(|| internal("a stream is gone"))?;
-    read(|keys| refuse_final(keys.log()?, &table.name, &gundb_trust::late::named_by_hand(&reverts), run::now_ms()))?;
+    read(|keys| {
+        refuse_final(keys.log()?, &table.name, &gundb_trust::revoked_events::named_by_hand(&reverts), run::now_ms())
+    })?;
     let label = stream::label(table.table)?;
     let insert = |spi: &spi::Spi| appending(table.table, || catalog::append_events(spi, &label, &reverts));
     projections::before_change()?;

@@ -13,7 +13,7 @@ use crate::pg::spi;
 use crate::replication::link_configuration;
 use crate::settings;
 use crate::state::transaction;
-use gundb_core::sync::filter::SCHEMA_STREAM;
+use gundb_core::stream_name::SCHEMA_STREAM;
 use gundb_core::{StreamId, StreamName};
 
 /// Maximum streams per transaction, since each takes some locks.

@@ -6,7 +6,8 @@ use crate::monitoring::{ensure_readable, finding_row, may_quote};
 use crate::view::batch::BETWEEN;
 use crate::{catalog, settings, sql_function};
 use gundb_core::health::{Finding, Tool};
-use gundb_core::self_check::{self, Check, Checked, Record, in_rotation};
+use gundb_core::report::Check;
+use gundb_core::self_check::{self, Checked, Record, in_rotation};
 use pgrx::pg_sys::Oid;
 
 /// Keys that health names for each relation.

@@ -9,7 +9,7 @@ use crate::replication::{keyring, lanes};
 use crate::state::{drop_permission, shared};
 use gundb_core::Dot;
 use gundb_core::retention::Removal;
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::stream_name::SYSTEM_STREAM;
 use gundb_replication::signatures::Writes;
 use gundb_trust::signatures::{lane_of, new_hellos};
 use pgrx::pg_sys;

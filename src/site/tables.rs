@@ -25,7 +25,7 @@ use crate::view::check_cursor::KeyCursor;
 use crate::view::contexts::Contexts;
 use crate::view::online_build::with_stream;
 use core::ops::Deref;
-use gundb_core::forget::NewEvent;
+use gundb_core::log::NewEvent;
 use gundb_core::retention::{Blocker, Settings, covers};
 use gundb_core::tracked::{CARRIED, Change, Cut, FirstValues};
 use gundb_core::{Clock, Dot, Hlc, SiteId, StreamId};

@@ -15,7 +15,7 @@ pub enum DeferredWork {
     StagedTransactions,
     /// Work that follows from definitions: streams that may lack a table here, and views that may lack upcasts.
     MissingTables,
-    /// Late rows of tracked tables.
+    /// Delayed rows of tracked tables.
     TableRows,
     /// Orders to forget that the worker has not looked at.
     Orders,

@@ -80,8 +80,8 @@ pub struct DatabaseSlot {
     pub standby_awaited: SpinLock<Option<(u64, u64)>>,
     /// Flag for deferred view updates.
     late: DeferredFlag,
-    /// Flag for late rows of tracked tables.
-    late_rows: DeferredFlag,
+    /// Flag for delayed rows of tracked tables.
+    delayed_rows: DeferredFlag,
     /// Flag for waiting transactions of other sites.
     staged: DeferredFlag,
     /// Flag for streams that may lack a table here.
@@ -317,7 +317,7 @@ unsafe extern "C-unwind" fn startup() {
                     promises: SpinLock::new(Promises::default()),
                     standby_awaited: SpinLock::new(None),
                     late: DeferredFlag::unknown(),
-                    late_rows: DeferredFlag::unknown(),
+                    delayed_rows: DeferredFlag::unknown(),
                     staged: DeferredFlag::unknown(),
                     declared: DeferredFlag::unknown(),
                     orders: DeferredFlag::unknown(),
@@ -486,7 +486,7 @@ pub fn release_database(oid: pg_sys::Oid) {
         *slot.callers.lock() = Callers::default();
         *slot.promises.lock() = Promises::default();
         slot.late.reset();
-        slot.late_rows.reset();
+        slot.delayed_rows.reset();
         slot.staged.reset();
         slot.declared.reset();
         slot.orders.reset();
@@ -598,7 +598,7 @@ impl DatabaseSlot {
     pub fn deferred(&self, work: DeferredWork) -> &DeferredFlag {
         match work {
             DeferredWork::ViewUpdates => &self.late,
-            DeferredWork::TableRows => &self.late_rows,
+            DeferredWork::TableRows => &self.delayed_rows,
             DeferredWork::StagedTransactions => &self.staged,
             DeferredWork::MissingTables => &self.declared,
             DeferredWork::Orders => &self.orders,
@@ -734,8 +734,8 @@ impl DatabaseSlot {
         }
     }
 
-    /// Requests an immediate exchange with all peers. Returns a time after which [`DatabaseSlot::time_after_syncs`] gives
-    /// one only to a worker that has taken this request.
+    /// Requests an immediate exchange with all peers. Returns a time after which [`DatabaseSlot::time_after_syncs`]
+    /// gives one only to a worker that has taken this request.
     pub fn ask_sync(&self) -> i64 {
         self.syncs_begun.fetch_add(1, Ordering::SeqCst);
         // SAFETY: reads the clock.

@@ -1,7 +1,7 @@
 //! Tracked tables: ordinary tables whose changes are events, and which show the events of all sites.
 //!
 //! Must hold: after each commit, a row of the table is what its events and the first values give, or it is listed as
-//! late, or the column is stale. [`gundb_core::tracked`] says what events give.
+//! delayed, or the column is stale. [`gundb_core::tracked`] says what events give.
 //!
 //! The way of a change:
 //!

@@ -6,7 +6,7 @@ use crate::pg::{boundary, datum};
 use crate::replication::keyring::{self, decide};
 use crate::sql_function;
 use crate::state::transaction;
-use gundb_trust::{late, revocation};
+use gundb_trust::{revocation, revoked_events};
 use pgrx::pg_sys;
 use uuid::Uuid;
 
@@ -33,7 +33,7 @@ sql_function! {
     fn gundb_revoked_events(call) {
         let (name, rows) = (call.required(call.text(0), "name")?, call.rows());
         keyring::read(|keys| {
-            for late::Late { event, is_reverted, .. } in late::list(keys, name)? {
+            for revoked_events::RevokedEvent { event, is_reverted, .. } in revoked_events::list(keys, name)? {
                 rows.push(&[
                     keys.log()?.table(event.dot.stream).map(|table| ret::text(&table.name)),
                     Some(ret::uuid(event.id.as_bytes())),
@@ -57,7 +57,7 @@ sql_function! {
         let ms = |micros: i64| u64::try_from(micros.saturating_add(datum::MICROSECONDS_1970_TO_2000) / 1_000).unwrap_or(0);
         let before_ms = call.int8(1).map(ms);
         let ids = call.arg(2).map(uuids).transpose()?;
-        Ok(ret::int8(decide(|keys| late::restore(keys, name, before_ms, ids.as_deref()))? as i64))
+        Ok(ret::int8(decide(|keys| revoked_events::restore(keys, name, before_ms, ids.as_deref()))? as i64))
     }
 }
 

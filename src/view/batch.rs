@@ -5,8 +5,9 @@ use crate::error::{Result, internal};
 use crate::pg::jsonb::Binary;
 use crate::pg::scan::Stored;
 use crate::view::table::ViewTable;
+use gundb_core::path::EventView;
 use gundb_core::tracked::CARRIED;
-use gundb_core::view::{self, Batch, EventView, ReadEvent, Reading};
+use gundb_core::view::{self, Batch, ReadEvent, Reading};
 use gundb_core::{Datum, StreamId};
 
 /// Separator between the values of a key in its text.

@@ -16,7 +16,7 @@ use crate::view::{build, cost, left_out, lock, reducer};
 use crate::{monitoring, sql_function};
 use gundb_core::Printer;
 use gundb_core::fold::REDUCED_BYTES_MAX;
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::stream_name::SYSTEM_STREAM;
 use gundb_core::view::{Definition, stored_query};
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::collections::BTreeSet;

@@ -1,4 +1,4 @@
-//! The [notes](gundb_core::view::ignored) of events that a view ignores or skips, and the warning that health derives
+//! The [notes](gundb_core::view_warnings::ignored) of events that a view ignores or skips, and the warning that health derives
 //! from them and from those of tracked tables.
 
 use crate::catalog;
@@ -11,7 +11,7 @@ use crate::state::stream;
 use crate::view::batch::read;
 use crate::view::table::ViewTable;
 use gundb_core::forget::NO_SALT;
-use gundb_core::view::ignored::{self, Ignored};
+use gundb_core::view_warnings::ignored::{self, Ignored};
 use pgrx::pg_sys::Oid;
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;

@@ -5,7 +5,7 @@ use crate::error::{Error, Result, state};
 use crate::pg::boundary::warn_client;
 use crate::view::ignored;
 use crate::view::table::ViewTable;
-use gundb_core::view::{TypeSchemas, not_updated};
+use gundb_core::view_warnings::{TypeSchemas, not_updated};
 use gundb_core::{Clock, Dot};
 use std::collections::BTreeMap;
 

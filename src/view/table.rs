@@ -11,9 +11,8 @@ use crate::view::reduction;
 use gundb_core::Datum;
 use gundb_core::fold::{Causality, FoldValue, RowState, Shape};
 use gundb_core::upcast::Upcasts;
-use gundb_core::view::{
-    Column, Columns, DefinitionError, Filter, Folder, Key, Misspellings, View, example, stored_query,
-};
+use gundb_core::view::{Column, Columns, DefinitionError, Filter, Folder, Key, View, example, stored_query};
+use gundb_core::view_warnings::Misspellings;
 use pgrx::pg_sys::{self, Oid};
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;

@@ -16,7 +16,7 @@ use crate::view::rebuild::Rebuild;
 use crate::view::reducer;
 use crate::view::table::ViewTable;
 use crate::{monitoring, settings, sql_function};
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::stream_name::SYSTEM_STREAM;
 use gundb_core::upcast::{Upcast, UpcastError};
 use pgrx::pg_sys::{self, Datum, Oid};
 

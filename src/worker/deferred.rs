@@ -81,7 +81,7 @@ impl Deferred {
         })?;
         mine.deferred(DeferredWork::ViewUpdates).check(|| Ok(here()? && transaction(view::apply_all_deferred)?))?;
         mine.deferred(DeferredWork::StagedTransactions).check(|| Ok(here()? && self.retry_staged()?))?;
-        mine.deferred(DeferredWork::TableRows).check(super::tables::retry_late_rows)?;
+        mine.deferred(DeferredWork::TableRows).check(super::tables::retry_delayed_rows)?;
         transaction(replication::open_kept)?;
         Ok(is_table_made)
     }

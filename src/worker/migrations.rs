@@ -12,7 +12,7 @@ use crate::worker::child::Child;
 use crate::worker::chore::chore;
 use crate::worker::transaction::transaction;
 use gundb_core::retry::Backoff;
-use gundb_core::sync::filter::{SCHEMA_STREAM, SYSTEM_STREAM};
+use gundb_core::stream_name::{SCHEMA_STREAM, SYSTEM_STREAM};
 use std::time::{Duration, Instant};
 
 /// Time between a definition and the next look, and after a look that has failed.

@@ -11,7 +11,7 @@
 //! | `event_loop` | event loop: waits for the latch, the network, a timeout or a shutdown request |
 //! | `notices` | NOTIFY |
 //! | `deferred` | deferred work and its retries |
-//! | `tables` | late rows and blocks of keys of tracked tables |
+//! | `tables` | delayed rows and blocks of keys of tracked tables |
 //! | `waiting_tables` | tables that wait to be tracked |
 //! | `views` | shared views, and rebuilds for upcasts of other sites |
 //! | `upkeep` | the duties that all sites share: revocations, orders to forget, acknowledgements, retention |
@@ -72,7 +72,7 @@ use crate::{catalog, replication};
 use core::ffi::CStr;
 use deferred::Deferred;
 use gundb_core::Hlc;
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::stream_name::SYSTEM_STREAM;
 use notices::Notices;
 use peers::Peers;
 use pgrx::PgLogLevel;

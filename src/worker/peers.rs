@@ -24,7 +24,7 @@ use crate::worker::transaction::transaction;
 use crate::worker::violations;
 use gundb_core::SiteId;
 use gundb_core::copy_detection::{Answer, Decision};
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::stream_name::SYSTEM_STREAM;
 use gundb_transport::postgres::{Event, Network};
 use gundb_trust::Invite;
 use std::collections::BTreeMap;

@@ -3,7 +3,7 @@
 use crate::error::Result;
 use crate::review::Review;
 use crate::worker::chore::chore;
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::stream_name::SYSTEM_STREAM;
 use gundb_site::Timer;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};

@@ -19,7 +19,7 @@ use crate::worker::event_loop;
 use crate::worker::transaction::{TransactionError, transaction};
 use core::ffi::c_int;
 use gundb_core::Clock;
-use gundb_core::forget::DAY_MS;
+use gundb_core::milliseconds::DAY_MS;
 use gundb_core::tracked::Breaches;
 use pgrx::pg_sys::{Datum, Oid};
 use std::time::{Duration, Instant};
@@ -157,7 +157,7 @@ struct Checked {
 /// Returns the result of a rule, or the reason why there is none.
 fn check(rule: &Rule) -> core::result::Result<Checked, String> {
     let outcome = transaction(|| {
-        if catalog::has_late_rows()? {
+        if catalog::has_delayed_rows()? {
             return Ok(None);
         }
         let _limited = GucGuard::new(c"lock_timeout", c"500ms");

@@ -1,4 +1,5 @@
-//! The worker's duties for tracked tables: late rows, blocks of keys, and their [upkeep](crate::tracking::declare::upkeep).
+//! The worker's duties for tracked tables: delayed rows, blocks of keys, and their
+//! [upkeep](crate::tracking::declare::upkeep).
 //!
 //! Must hold: each table has its own transaction, and its failure is reported and stops nothing else.
 
@@ -18,7 +19,7 @@ use crate::tracking::table::Tracked;
 use crate::tracking::{merge, table};
 use crate::worker::chore::{chore, log_failure};
 use crate::worker::transaction::transaction;
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::stream_name::SYSTEM_STREAM;
 use gundb_core::tracked::options::TableOptions;
 use gundb_core::{Clock, SiteId};
 use pgrx::pg_sys::{self, Oid};
@@ -35,17 +36,17 @@ const STEP_MAX: Duration = Duration::from_millis(5);
 const TABLES_AT_ONCE: usize = 32;
 
 thread_local! {
-    /// True if late rows may have been written, whose conflicts are noted only then.
+    /// True if delayed rows may have been written, whose conflicts are noted only then.
     static HAS_RETRIED: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Tries the late rows that are due. Returns whether any are left.
-pub fn retry_late_rows() -> Result<bool> {
-    for table in transaction(catalog::late_tables)? {
+/// Tries the delayed rows that are due. Returns whether any are left.
+pub fn retry_delayed_rows() -> Result<bool> {
+    for table in transaction(catalog::delayed_row_tables)? {
         for_table(table, || merge::retry_due(table))?;
         HAS_RETRIED.set(true);
     }
-    Ok(!transaction(catalog::late_tables)?.is_empty())
+    Ok(!transaction(catalog::delayed_row_tables)?.is_empty())
 }
 
 /// A table and its sequences, as its last check has left them.

@@ -122,7 +122,7 @@ fn is_ready_for(duty: Duty) -> Result<bool> {
         return Ok(false);
     }
     Ok(match duty {
-        Duty::Revocations | Duty::LateEvents => catalog::Feature::Keys.is_installed(),
+        Duty::Revocations | Duty::RevokedEvents => catalog::Feature::Keys.is_installed(),
         Duty::Orders => catalog::forgets()? && !catalog::is_being_restored()?,
         Duty::Retention | Duty::Deletion | Duty::Delivery => {
             catalog::Feature::Retention.is_installed() && !catalog::is_being_restored()?

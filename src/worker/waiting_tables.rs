@@ -6,7 +6,7 @@ use crate::catalog;
 use crate::error::Result;
 use crate::tracking::declare::schema::waiting::{Refusals, in_order, try_to_track};
 use crate::worker::chore::chore;
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::stream_name::SYSTEM_STREAM;
 use pgrx::pg_sys::Oid;
 use std::time::{Duration, Instant};
 

@@ -225,7 +225,6 @@ def keeps_order_of_core(crate: Crate) -> bool:
     if differing := {name[0] for name in modules} ^ set(order):
         print(f"the table in crates/core/src/lib.rs differs from its modules in: {', '.join(sorted(differing))}")
         return False
-    modules = {name: module for name, module in modules.items() if name not in (("health",), ("view",))}  # MOVED
     upwards = set()
     for name, module in modules.items():
         for path in [*module.uses.values(), *module.globs, *module.paths]:

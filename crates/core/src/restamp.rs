@@ -15,7 +15,7 @@ use crate::context::{Epoch, EpochRecord};
 use crate::event::{Event, Transaction, TransactionId};
 use crate::hlc::Hlc;
 use crate::id::{Dot, Lane, Run, SiteId, StreamId};
-pub use crate::milliseconds::duration_text; // MOVED
+use crate::milliseconds::duration_text;
 
 /// Maximum distance ahead of the wall clock, in milliseconds, at which a waiting stamp is accepted without explicit
 /// permission: a day.

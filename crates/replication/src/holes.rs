@@ -6,7 +6,8 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 
-use gundb_core::retention::{Cause, Hole, HoleLimits, chain_before, group_of, next_hole};
+use gundb_core::hole::{Cause, Hole, chain_before, next_hole};
+use gundb_core::retention::{HoleLimits, group_of};
 use gundb_core::tracked::CARRIED;
 use gundb_core::{Clock, Dot, Event, Hlc, LaneKey, Seq, StreamId};
 use gundb_trust::signatures::lane_of;

@@ -8,9 +8,9 @@ use std::sync::{Mutex, MutexGuard, PoisonError, Weak};
 use gundb_core::apply::{BlockedTransactions, Bounds, Incoming, LaneHead, Receiver, Verdict};
 use gundb_core::bundle::Part;
 use gundb_core::forget::is_order;
+use gundb_core::hole::Hole;
 use gundb_core::limits::{KEY_BYTES_MAX, TYPE_BYTES_MAX};
-use gundb_core::retention::Hole;
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::stream_name::SYSTEM_STREAM;
 use gundb_core::sync::message::Hello;
 use gundb_core::sync::transfer::{Change, Transfers};
 use gundb_core::{

@@ -11,7 +11,7 @@ use crate::replication_set::{Page, PageFilter, Query, Range, ReplicationSet};
 use crate::session::sender::bytes_of;
 use crate::{Coordinates, Snapshot, StoreError};
 use gundb_core::page::{LaneIndex, Merge, Placed, Row, Step};
-use gundb_core::sync::filter::system_stream;
+use gundb_core::stream_name::system_stream;
 use gundb_core::{Clock, Dot, Epoch, Event, LaneKey, Run, STREAM_DECLARED, Seq, SiteId, Transaction, TransactionId};
 
 /// A lane's chunk is at least this fraction of a page, however many lanes there are.

@@ -10,7 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 use gundb_core::forget::is_shortened;
-use gundb_core::retention::{Hole, HoleLimits, Window};
+use gundb_core::hole::Hole;
+use gundb_core::retention::{HoleLimits, Window};
 use gundb_core::sync::filter::{Filter, Flow};
 use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::{

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use crate::StoreError;
-use gundb_core::retention::{Cuts, Hole};
+use gundb_core::hole::Hole;
+use gundb_core::retention::Cuts;
 use gundb_core::{Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId};
 
 /// Position of an event in its lane, in time and among transactions.

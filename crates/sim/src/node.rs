@@ -6,7 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use gundb_core::sync::filter::{Filter, SYSTEM_STREAM, system_stream};
+use gundb_core::stream_name::{SYSTEM_STREAM, system_stream};
+use gundb_core::sync::filter::Filter;
 use gundb_core::{Clock, Dot, Epoch, Event, Hlc, LaneKey, Run, StreamId, TransactionId};
 
 use crate::check::Failure;

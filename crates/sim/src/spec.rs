@@ -7,7 +7,7 @@
 
 use std::collections::BTreeSet;
 
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::stream_name::SYSTEM_STREAM;
 use gundb_core::sync::message::Accept;
 use gundb_core::{Dot, SiteId, StreamId};
 

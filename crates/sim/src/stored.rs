@@ -8,7 +8,8 @@ use std::ops::Deref;
 use std::rc::Rc;
 
 use gundb_core::fold::EventPosition;
-use gundb_core::view::{EventView, ReadEvent};
+use gundb_core::path::EventView;
+use gundb_core::view::ReadEvent;
 use gundb_core::{Event, Json, Limits};
 
 use crate::definition::DEFINITIONS;

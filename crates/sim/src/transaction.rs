@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use gundb_core::sync::filter::system_stream;
+use gundb_core::stream_name::system_stream;
 use gundb_core::{Chain, Clock, Dot, Event, Hlc, Lane, LaneKey, Run, StreamId, TransactionId};
 
 use crate::check::Failure;

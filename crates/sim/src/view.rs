@@ -9,7 +9,7 @@ use std::rc::Rc;
 use gundb_core::fold::{
     Appended, Causality, EventPosition, FoldEvent, FoldValue, RowState, is_reverted, specification,
 };
-use gundb_core::sync::filter::system_stream;
+use gundb_core::stream_name::system_stream;
 use gundb_core::view::{Batch, Folded, Folder, Lookup, ReadEvent, Reading, Update, as_one};
 use gundb_core::{Clock, Epoch, StreamId, happened_before};
 use uuid::Uuid;

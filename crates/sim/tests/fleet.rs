@@ -1,10 +1,10 @@
 //! Runs the seeds of CI for a fleet with all features. `make sim KIND=fleet` runs more.
 
-use gundb_core::forget::DAY_MS;
 use gundb_core::health::Status;
+use gundb_core::milliseconds::DAY_MS;
 use gundb_sim::Counts;
 use gundb_sim::fleet::{
-    CRITICAL_SHOWS, Feature, Fleet, HELD_BEFORE_DROPPED, HUB, LATE_EVENTS_REVERTED, Mutation, SENT_BEFORE_DROPPED,
+    CRITICAL_SHOWS, Feature, Fleet, HELD_BEFORE_DROPPED, HUB, Mutation, REVOKED_EVENTS_REVERTED, SENT_BEFORE_DROPPED,
     SHUT_OUT, STREAM, run,
 };
 
@@ -102,7 +102,7 @@ fn each_planted_fault_breaks_its_property() {
         (Mutation::GateOpen, HELD_BEFORE_DROPPED, 1),
         (Mutation::ReportLacksChecks, CRITICAL_SHOWS, 2),
         (Mutation::RevokedSiteAdmitted, SHUT_OUT, 2),
-        (Mutation::LateEventsStay, LATE_EVENTS_REVERTED, 41),
+        (Mutation::LateEventsStay, REVOKED_EVENTS_REVERTED, 41),
     ] {
         let failure = (first..first + 200).find_map(|seed| run(seed, Some(mutation), false).err());
         assert_eq!(failure.map(|failure| failure.property), Some(property), "{mutation:?}");

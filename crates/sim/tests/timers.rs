@@ -1,8 +1,8 @@
 //! Rules that wait for a timer, over simulated days. The cluster tests have one real case of each duty.
 
 use gundb_core::StreamId;
-use gundb_core::forget::DAY_MS;
 use gundb_core::health::Check;
+use gundb_core::milliseconds::DAY_MS;
 use gundb_sim::fleet::{Fleet, HUB, STREAM};
 
 const GATEWAY: usize = 1;

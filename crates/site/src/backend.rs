@@ -5,7 +5,8 @@
 use std::collections::BTreeSet;
 use std::ops::Deref;
 
-use gundb_core::forget::{LogMut, NewEvent, Request, UpkeepInput};
+use gundb_core::forget::{LogMut, Request, UpkeepInput};
+use gundb_core::log::NewEvent;
 use gundb_core::members::{Members, Statement};
 use gundb_core::retention::{Removal, RetainedLog, RetentionError};
 use gundb_core::sync::filter::Filter;

@@ -5,10 +5,10 @@
 
 use std::collections::BTreeMap;
 
-use gundb_core::forget::Log;
 use gundb_core::json::Object;
+use gundb_core::log::Log;
 use gundb_core::retention::RetainedLog;
-use gundb_core::sync::filter::system_stream;
+use gundb_core::stream_name::system_stream;
 use gundb_core::{Event, Json, Limits, STREAM_DECLARED, SiteId};
 use serde::de::DeserializeOwned;
 

@@ -5,7 +5,7 @@
 //! deleted, and none that has not passed the stream's [`Gate`].
 
 use gundb_core::Hlc;
-use gundb_core::forget::Log;
+use gundb_core::log::Log;
 use gundb_core::members::Members;
 use gundb_core::retention::{Gate, Plan, Removal, RetainedLog, Setting, Settings, changes_views};
 use gundb_replication::signatures::before_dropping;

@@ -18,7 +18,7 @@
 //! | [`versions`] | the versions of keys whose events were dropped |
 //! | [`cutting`] | making and following the cuts of a tracked table, at a site that has its rows |
 //! | [`orders`] | carrying out orders to forget, recalls, acknowledging |
-//! | [`revocations`] | telling of revocations, and reverting late events |
+//! | [`revocations`] | telling of revocations, and reverting revoked events |
 //! | `step` | the procedures that a site runs by itself, one transaction each |
 //! | `upkeep` | the duties, which order these steps |
 //! | `timer` | the time of a duty |

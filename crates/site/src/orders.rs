@@ -6,7 +6,8 @@
 use std::collections::BTreeSet;
 
 use gundb_core::StreamId;
-use gundb_core::forget::{self, Log, LogMut, Recall, Record, Unanswered, UpkeepInput};
+use gundb_core::forget::{self, LogMut, Recall, Record, Unanswered, UpkeepInput};
+use gundb_core::log::Log;
 use gundb_core::members::{Members, Statement, restored_ms};
 use gundb_core::retention::Removal;
 use uuid::Uuid;
@@ -190,7 +191,7 @@ fn find_due<B: Backend>(site: &B, terms: &Terms) -> Result<Result<Due, Vec<Unans
     }))
 }
 
-/// Reads the requests again under the stream's lock, since a late event may have come that needs the key.
+/// Reads the requests again under the stream's lock, since a straggler may have come that needs the key.
 fn drop_keys<B: Backend>(site: &mut B, stream: StreamId, members: &Members) -> Result<(), B::Error> {
     site.change_stream(stream, |log, _| {
         let mut requests = B::requests(log, members)?;

@@ -2,10 +2,11 @@
 
 use gundb_core::fold::Fold;
 use gundb_core::health::{Code, Problem};
+use gundb_core::path::{PathSegment, Root};
 use gundb_core::retention::RetainedLog;
-use gundb_core::sync::filter::system_stream;
+use gundb_core::stream_name::system_stream;
 use gundb_core::tracked::{ADD, INSERTED, Layout, TABLE_TRACKED};
-use gundb_core::view::{Column, Literal, PathSegment, Root, Source, Test, View};
+use gundb_core::view::{Column, Literal, Source, Test, View};
 use gundb_core::{Dot, Event, Hlc, StreamId};
 
 use crate::scopes::Groups;

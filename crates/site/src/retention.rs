@@ -5,9 +5,11 @@
 
 use std::collections::BTreeSet;
 
-use gundb_core::forget::{Log, NewEvent, UpkeepInput};
+use gundb_core::forget::UpkeepInput;
+use gundb_core::hole::Hole;
+use gundb_core::log::{Log, NewEvent};
 use gundb_core::members::{Members, Statement};
-use gundb_core::retention::{self, ClosedHistory, Hole, Keeper, RetainedLog, RetentionError, Setting, Settings};
+use gundb_core::retention::{self, ClosedHistory, Keeper, RetainedLog, RetentionError, Setting, Settings};
 use gundb_core::sync::filter::Filter;
 use gundb_core::{Dot, Hlc, SiteId, StreamId, quantity};
 use gundb_replication::{ConfiguredLink, left_streams};
@@ -269,7 +271,7 @@ fn find_work<B: Backend>(site: &B, input: &UpkeepInput, due: &mut Due) -> Result
     let log = &*site.log()?;
     let holes = log.holes(None)?;
     if holes.iter().any(|hole| !hole.is_taken()) {
-        due.obsolete = retention::obsolete(&holes, &log.clock()?);
+        due.obsolete = gundb_core::hole::obsolete(&holes, &log.clock()?);
     }
     let settings = Settings::read(log)?;
     // A table must also leave the cut of a closing that has stopped counting.

@@ -1,8 +1,8 @@
-//! Tells sessions and other sites of revocations, and finds the late events of the sites that this one has revoked.
+//! Tells sessions and other sites of revocations, and finds the revoked events of the sites that this one has revoked.
 //!
 //! Invariant: sessions learn of a revocation even while the site cannot append.
 
-use gundb_trust::{Change, Keyring, late, revocation, rights};
+use gundb_trust::{Change, Keyring, revocation, revoked_events, rights};
 
 use crate::Backend;
 
@@ -33,12 +33,12 @@ pub fn read<B: Backend>(site: &mut B, known: usize) -> Result<Revocations, B::Er
     }
     let (has_revoked, changes) = site.in_snapshot(|| {
         let keys = &*site.keys()?;
-        Ok((late::needs_review(keys)?, [revocation::acknowledge(keys)?.1, rights::restore(keys)?.1].concat()))
+        Ok((revoked_events::needs_review(keys)?, [revocation::acknowledge(keys)?.1, rights::restore(keys)?.1].concat()))
     })?;
     site.change_keys(changes).map(|()| Revocations { has_revoked, ..found })
 }
 
 /// Returns the reverts that are due, in groups that each need a transaction. More may follow once they are made.
 pub fn review<B: Backend>(site: &B) -> Result<Vec<Vec<Change>>, B::Error> {
-    site.in_snapshot(|| late::review(&*site.keys()?))
+    site.in_snapshot(|| revoked_events::review(&*site.keys()?))
 }

@@ -19,8 +19,8 @@ const AWAITED_CUT_MS: u64 = 1_000;
 pub enum Duty {
     /// Telling sessions and other sites of revocations.
     Revocations,
-    /// Reverting the late events of the sites that this one has revoked.
-    LateEvents,
+    /// Reverting the revoked events of the sites that this one has revoked.
+    RevokedEvents,
     /// Orders to forget, recalls, and acknowledgements.
     Orders,
     /// Acknowledgements for the retention of other sites, cuts, and the windows of views.
@@ -34,7 +34,7 @@ pub enum Duty {
 impl Duty {
     /// All duties, in the order in which they run.
     pub const ALL: &[Duty] =
-        &[Duty::Revocations, Duty::LateEvents, Duty::Orders, Duty::Retention, Duty::Deletion, Duty::Delivery];
+        &[Duty::Revocations, Duty::RevokedEvents, Duty::Orders, Duty::Retention, Duty::Deletion, Duty::Delivery];
 }
 
 /// The work of one transaction. Its text says what it does, in words that can follow "cannot".
@@ -44,9 +44,9 @@ pub enum Step {
     /// [`revocations::read`]
     ReadRevocations { known: usize },
     /// [`revocations::review`]
-    ReviewLateEvents,
+    ReviewRevokedEvents,
     /// One group of the changes that this review has returned.
-    RevertLateEvents { changes: Vec<Change> },
+    RevertRevokedEvents { changes: Vec<Change> },
     /// [`orders::find_work`]
     FindOrders,
     /// [`orders::end_leftover_transfers`]
@@ -87,7 +87,7 @@ pub enum Outcome {
     /// The step is due again after so many milliseconds; 0 if work is left, and None if only news makes it due.
     Pause(Option<u64>),
     Revocations(Revocations),
-    LateEvents(Vec<Vec<Change>>),
+    RevokedEvents(Vec<Vec<Change>>),
     Orders(Option<Work>),
     Recalls(Vec<Unanswered>),
     Retention(Option<Review>),
@@ -101,8 +101,8 @@ impl Step {
         let goes_on = |()| Outcome::Pause(Some(0));
         match self {
             Step::ReadRevocations { known } => revocations::read(site, *known).map(Outcome::Revocations),
-            Step::ReviewLateEvents => revocations::review(site).map(Outcome::LateEvents),
-            Step::RevertLateEvents { changes } => site.change_keys(changes.clone()).map(goes_on),
+            Step::ReviewRevokedEvents => revocations::review(site).map(Outcome::RevokedEvents),
+            Step::RevertRevokedEvents { changes } => site.change_keys(changes.clone()).map(goes_on),
             Step::FindOrders => orders::find_work(site).map(Outcome::Orders),
             Step::EndLeftoverTransfers => orders::end_leftover_transfers(site).map(done),
             Step::ReviewArrears => {
@@ -137,7 +137,7 @@ impl Step {
     pub fn duty(&self) -> Duty {
         match self {
             Step::ReadRevocations { .. } => Duty::Revocations,
-            Step::ReviewLateEvents | Step::RevertLateEvents { .. } => Duty::LateEvents,
+            Step::ReviewRevokedEvents | Step::RevertRevokedEvents { .. } => Duty::RevokedEvents,
             Step::FindOrders
             | Step::EndLeftoverTransfers
             | Step::ReviewArrears
@@ -158,8 +158,8 @@ impl fmt::Display for Step {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Step::ReadRevocations { .. } => f.write_str("read revocations"),
-            Step::ReviewLateEvents => f.write_str("review the events of revoked sites"),
-            Step::RevertLateEvents { .. } => f.write_str("revert the events of a revoked site"),
+            Step::ReviewRevokedEvents => f.write_str("review the events of revoked sites"),
+            Step::RevertRevokedEvents { .. } => f.write_str("revert the events of a revoked site"),
             Step::FindOrders => f.write_str("look for orders to forget"),
             Step::EndLeftoverTransfers => f.write_str("end leftover transfers"),
             Step::ReviewArrears => f.write_str("count the events that peers have shown"),

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use gundb_core::quantity;
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::stream_name::SYSTEM_STREAM;
 
 use crate::dropping::Deleted;
 use crate::orders::{NOT_YET_MS, Terms, Work};
@@ -18,8 +18,8 @@ use crate::{Duty, Outcome, Step, Timer};
 const IDLE: Duration = Duration::MAX;
 /// Pause of revocations after a failure, and while the site cannot append. Also their longest rest.
 const REVOCATIONS_RETRY: Duration = Duration::from_secs(3);
-/// Minimum pause between two reviews of late events because of news.
-const LATE_EVENTS_REST_MIN: Duration = Duration::from_millis(200);
+/// Minimum pause between two reviews of revoked events because of news.
+const REVOKED_EVENTS_REST_MIN: Duration = Duration::from_millis(200);
 /// Streams that are searched for old orders in one round.
 const SEARCHES_AT_ONCE: usize = 50;
 /// Pause of retention after a failure, and while the site may not drop.
@@ -98,7 +98,7 @@ impl Upkeep {
             self.wake(Duty::Orders);
         }
         if self.revocations.has_revoked && !streams.is_empty() {
-            self.wake(Duty::LateEvents);
+            self.wake(Duty::RevokedEvents);
         }
         if self.may_relay && !streams.is_empty() {
             self.wake(Duty::Delivery);
@@ -154,7 +154,7 @@ impl Upkeep {
         let begun = host.uptime();
         let pause = match duty {
             Duty::Revocations => self.read_revocations(host)?,
-            Duty::LateEvents => self.revert_late_events(host)?,
+            Duty::RevokedEvents => self.revert_revoked_events(host)?,
             Duty::Orders => self.carry_out_orders(host)?,
             Duty::Retention => self.move_windows(host)?,
             Duty::Deletion => self.delete(host)?,
@@ -165,8 +165,8 @@ impl Upkeep {
         let rest = match duty {
             // Sessions must learn of a revocation at once.
             Duty::Revocations => Duration::ZERO,
-            Duty::LateEvents if pause.is_zero() => Duration::ZERO,
-            Duty::LateEvents => (took * 20).clamp(LATE_EVENTS_REST_MIN, REVOCATIONS_RETRY),
+            Duty::RevokedEvents if pause.is_zero() => Duration::ZERO,
+            Duty::RevokedEvents => (took * 20).clamp(REVOKED_EVENTS_REST_MIN, REVOCATIONS_RETRY),
             Duty::Orders if pause.is_zero() => Timer::rest(took, 1),
             Duty::Retention if pause.is_zero() => Timer::rest(took, 4),
             Duty::Orders | Duty::Retention => Timer::rest_after(took),
@@ -203,21 +203,21 @@ impl Upkeep {
         };
         self.revocations = found;
         if found.has_revoked {
-            *self.timer(Duty::LateEvents) = Timer::first_at(Duration::ZERO);
+            *self.timer(Duty::RevokedEvents) = Timer::first_at(Duration::ZERO);
         }
         Ok(if found.is_unfinished { REVOCATIONS_RETRY } else { IDLE })
     }
 
-    fn revert_late_events<H: Host>(&self, host: &mut H) -> Result<Duration, H::Error> {
+    fn revert_revoked_events<H: Host>(&self, host: &mut H) -> Result<Duration, H::Error> {
         if !self.revocations.has_revoked {
             return Ok(IDLE);
         }
-        let Some(Outcome::LateEvents(groups)) = host.run(&Step::ReviewLateEvents)? else {
+        let Some(Outcome::RevokedEvents(groups)) = host.run(&Step::ReviewRevokedEvents)? else {
             return Ok(self.after_failure(REVOCATIONS_RETRY));
         };
         let mut pause = IDLE;
         for changes in groups {
-            pause = pause.min(self.pause(host.run(&Step::RevertLateEvents { changes })?, REVOCATIONS_RETRY));
+            pause = pause.min(self.pause(host.run(&Step::RevertRevokedEvents { changes })?, REVOCATIONS_RETRY));
         }
         Ok(pause)
     }

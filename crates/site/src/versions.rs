@@ -5,8 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gundb_core::forget::Log;
-use gundb_core::retention::{Hole, Removal, dropped_by};
+use gundb_core::hole::{Hole, dropped_by};
+use gundb_core::log::Log;
+use gundb_core::retention::Removal;
 use gundb_core::{Event, StreamId};
 use uuid::Uuid;
 

@@ -5,7 +5,7 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use gundb_core::forget::UpkeepInput;
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::stream_name::SYSTEM_STREAM;
 use gundb_site::dropping::Deleted;
 use gundb_site::orders::Work;
 use gundb_site::retention::Review;
@@ -58,7 +58,7 @@ impl Host for Scripted {
             Step::ReadRevocations { .. } => {
                 Outcome::Revocations(Revocations { has_revoked: self.has_revoked, ..Revocations::default() })
             }
-            Step::ReviewLateEvents => Outcome::LateEvents(Vec::new()),
+            Step::ReviewRevokedEvents => Outcome::RevokedEvents(Vec::new()),
             Step::FindOrders => Outcome::Orders(Some(Work {
                 unsearched: Vec::new(),
                 open: streams(),

@@ -8,9 +8,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gundb_core::forget::DAY_MS;
+use gundb_core::milliseconds::DAY_MS;
 use gundb_core::report::{Link, Unreceived};
-use gundb_core::sync::filter::{Filter, Flow, system_stream};
+use gundb_core::stream_name::system_stream;
+use gundb_core::sync::filter::{Filter, Flow};
 use gundb_core::{Clock, Dot, SiteId, StreamId, as_text};
 use serde::{Deserialize, Serialize};
 
@@ -59,7 +60,7 @@ struct Arrears {
     since_ms: u64,
     /// The way by which events are being collected.
     collected_by: Option<String>,
-    /// The shown late events of revoked sites, which the peer may not bring.
+    /// The shown revoked events, which the peer may not bring.
     #[serde(default, with = "as_text", skip_serializing_if = "Clock::is_empty")]
     excluded: Clock,
 }
@@ -157,11 +158,11 @@ pub(crate) fn with_hello<K: Keyring>(
     let carried = carried.restrict(|site, stream| site != register.own && !dropped.contains(&stream));
     let mut due = if accepts_any { carried.clone() } else { carried.of_site(visitor.site) };
     let mut collected = Clock::new();
-    let late = carried.difference(&due).difference(&held);
-    let late = late.iter().filter(|head| head.stream != system_stream() && !register.stands(head));
+    let excluded = carried.difference(&due).difference(&held);
+    let excluded = excluded.iter().filter(|head| head.stream != system_stream() && !register.stands(head));
     // A visitor that shows no clock says nothing new about them.
-    let earlier_late = stored.as_ref().filter(|_| visitor.shown.is_none()).map(|one| one.excluded.clone());
-    let excluded = earlier_late.unwrap_or_else(|| late.collect());
+    let earlier_excluded = stored.as_ref().filter(|_| visitor.shown.is_none()).map(|one| one.excluded.clone());
+    let excluded = earlier_excluded.unwrap_or_else(|| excluded.collect());
     // Their time begins anew with each bundle, which must not end the collecting.
     let is_overdue =
         stored.as_ref().is_some_and(|one| one.collected_by.is_some() || one.since_ms + DAY_MS <= keyring.now_ms());
@@ -225,16 +226,16 @@ pub fn about_to_bring<K: Keyring>(keyring: &K, events: &[Dot]) -> Result<Vec<Sit
     Ok(all(keyring)?.into_iter().map(|(_, now)| now).filter(may_bring).map(|one| one.site).collect())
 }
 
-/// Returns the peers that have shown late events of a revoked site which this site lacks, and so cannot revert.
-pub(crate) fn holders_of_late<K: Keyring>(
+/// Returns the peers that have shown revoked events which this site lacks, and so cannot revert.
+pub(crate) fn holders_of_revoked_events<K: Keyring>(
     keyring: &K,
     register: &Register,
     revoked: SiteId,
 ) -> Result<Vec<SiteId>, K::Error> {
     let stored = keyring.notes(ARREARS)?.iter().map(|note| parse(note)).collect::<Result<Vec<Arrears>, _>>()?;
     let held = arrived(keyring)?;
-    let is_late = |head: Dot| head.site == revoked && !held.covers(&head) && !register.stands(&head);
-    Ok(stored.iter().filter(|one| one.excluded.iter().any(is_late)).map(|one| one.site).collect())
+    let is_revoked = |head: Dot| head.site == revoked && !held.covers(&head) && !register.stands(&head);
+    Ok(stored.iter().filter(|one| one.excluded.iter().any(is_revoked)).map(|one| one.site).collect())
 }
 
 /// Returns the warning for revoking a site of which others have shown events that have not arrived.

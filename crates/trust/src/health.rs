@@ -10,7 +10,7 @@ use gundb_core::{SiteId, quantity};
 use crate::lost::Lost;
 use crate::own::Secrets;
 use crate::register::{Known, Register};
-use crate::{Expected, Keyring, Recipient, arrears, late, recipient, revocation, signatures};
+use crate::{Expected, Keyring, Recipient, arrears, recipient, revocation, revoked_events, signatures};
 
 /// Maximum names in a sentence.
 const NAMES_MAX: usize = 10;
@@ -139,8 +139,10 @@ pub fn finding<K: Keyring>(
     found.extend(revocations.iter().filter_map(|revocation| of_revocation(revocation, register.own, tool)));
     let revoked_here = register.revocations.iter().filter(|one| one.dot.site == register.own);
     for site in BTreeSet::from_iter(revoked_here.map(|one| one.data.site)) {
-        found.extend(late_events(keyring, &register, site, tool)?);
-        for holder in arrears::holders_of_late(keyring, &register, site)?.into_iter().filter(|one| is_present(*one)) {
+        found.extend(revoked_events_problem(keyring, &register, site, tool)?);
+        for holder in
+            arrears::holders_of_revoked_events(keyring, &register, site)?.into_iter().filter(|one| is_present(*one))
+        {
             let (holder, name) = (name(holder)?, name(site)?);
             let message =
                 format!("{holder} holds events of the revoked {name} that this site lacks, and cannot revert.");
@@ -206,14 +208,14 @@ fn of_revocation(revocation: &revocation::Listed, own: SiteId, tool: Tool) -> Op
     })
 }
 
-/// Returns a problem if a site that this one has revoked has late events that no person has judged.
-fn late_events<K: Keyring>(
+/// Returns a problem if a site that this one has revoked has revoked events that no person has judged.
+fn revoked_events_problem<K: Keyring>(
     keyring: &K,
     register: &Register,
     site: SiteId,
     tool: Tool,
 ) -> Result<Option<Problem>, K::Error> {
-    let events @ 1.. = late::unjudged(keyring, register, site)? else { return Ok(None) };
+    let events @ 1.. = revoked_events::unjudged(keyring, register, site)? else { return Ok(None) };
     let name = register.name_of(keyring, site)?;
     let message = format!(
         "This site has got {} of {name} after revoking it. Honest ones are reverted too, and forged ones may stay.",

@@ -10,7 +10,7 @@ use std::num::NonZeroU32;
 
 use data_encoding::BASE64;
 use gundb_core::SiteId;
-use gundb_core::forget::DAY_MS;
+use gundb_core::milliseconds::DAY_MS;
 use gundb_core::sync::filter::Filter;
 use gundb_core::timestamp::Micros;
 use ring::{digest, hmac, pbkdf2};

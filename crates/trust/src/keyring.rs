@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use gundb_core::forget::NewEvent;
+use gundb_core::log::NewEvent;
 use gundb_core::sync::filter::Filter;
 use gundb_core::{Clock, Dot, Event, SiteId, StreamId};
 use serde::Serialize;

@@ -22,7 +22,7 @@
 //! | `admission` | whether a peer is let in |
 //! | `invitation` | invite and join |
 //! | [`revocation`] | revoke, and who has heard of it |
-//! | [`late`] | events that a revocation does not name, and their reverts |
+//! | [`revoked_events`] | events that a revocation does not name, and their reverts |
 //! | [`arrears`] | events that a peer has shown, and that have not arrived |
 //! | [`lost`] | events of this site that only others hold after a restore |
 //! | [`signatures`] | signed events |
@@ -44,7 +44,6 @@ mod health;
 mod invitation;
 mod key;
 mod keyring;
-pub mod late;
 pub mod legacy;
 pub mod lost;
 mod own;
@@ -52,6 +51,7 @@ pub mod parcel;
 mod register;
 pub mod report;
 pub mod revocation;
+pub mod revoked_events;
 pub mod rights;
 mod roll;
 pub mod signatures;

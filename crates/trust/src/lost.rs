@@ -17,7 +17,7 @@ use crate::register::{Register, site_of_peer};
 use crate::rights::{RIGHTS_CHANGED, unapplied};
 use crate::signatures::Author;
 use crate::{Change, Decided, Denial, Keyring, arrears};
-use gundb_core::sync::filter::system_stream;
+use gundb_core::stream_name::system_stream;
 
 /// Start of the names of the notes with events that this site does without.
 const GIVEN_UP: &str = "given-up/";

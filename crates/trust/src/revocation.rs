@@ -95,7 +95,7 @@ pub fn acknowledge<K: Keyring>(keyring: &K) -> Decided<(), K> {
     Ok(((), register.revocations.iter().filter(is_new).map(|revocation| refer(HEARD, revocation)).collect()))
 }
 
-/// Takes the trust from orders to forget that are late events, so that they destroy nothing without approval.
+/// Takes the trust from orders to forget that are revoked events, so that they destroy nothing without approval.
 pub fn distrust<K: Keyring>(keyring: &K, records: &mut [Record]) -> Result<(), K::Error> {
     let is_open = |record: &Record| {
         record.is_trusted && record.progress != Progress::Destroyed && record.dot.site != keyring.site()
@@ -109,7 +109,7 @@ pub fn distrust<K: Keyring>(keyring: &K, records: &mut [Record]) -> Result<(), K
     Ok(())
 }
 
-/// Leaves out the late events of revoked sites.
+/// Leaves out the revoked events.
 pub fn standing<K: Keyring>(keyring: &K, mut events: Vec<Event>) -> Result<Vec<Event>, K::Error> {
     if !events.is_empty() && keyring.definitions()?.iter().any(is_revocation) {
         let register = Register::read(keyring)?;

@@ -1,8 +1,9 @@
 //! Queries of views: each is refused with a position and a remedy, or makes rows of an event and travels unchanged.
 
 use gundb_core::fold::{Contexts, EventPosition, FoldEvent, RowState};
+use gundb_core::path::EventView;
 use gundb_core::view::shared::{SharedView, SharedViews};
-use gundb_core::view::{Definition, EventView, Folder, Settings, decode_key};
+use gundb_core::view::{Definition, Folder, Settings, decode_key};
 use gundb_core::{Datum, Hlc, Json, Limits, SiteId, StreamId};
 use uuid::Uuid;
 

@@ -1,7 +1,8 @@
 //! The language of views: every parsed path, key, filter and list of columns can read an event, and a printed path
 //! parses to the same path.
 
-use gundb_core::view::{Alteration, Columns, EventView, Filter, Key, Path};
+use gundb_core::path::{EventView, Path};
+use gundb_core::view::{Alteration, Columns, Filter, Key};
 use gundb_core::{Hlc, Json, Limits, SiteId};
 use uuid::Uuid;
 

@@ -128,7 +128,7 @@ impl Appender {
             events.iter_mut().for_each(|event| self.note(event, SEEN, Json::String(clock.clone())));
         }
         if shared::database()?.deferred(DeferredWork::TableRows).may_exist() {
-            let stamps = catalog::late_stamps(self.part, events.iter().map(|event| event.key.as_str()))?;
+            let stamps = catalog::delayed_row_stamps(self.part, events.iter().map(|event| event.key.as_str()))?;
             // Other events with given ids are gundb's own, which judges by events and not by rows.
             let is_of_move = |event: &RowEvent| {
                 event.meta.as_ref().is_some_and(|meta| meta.contains(PAIRED) && !meta.contains(AUTHOR))

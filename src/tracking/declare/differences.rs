@@ -63,7 +63,7 @@ impl ByRow<'_> {
 }
 
 /// Passes each key of the table or of its streams to `found`, with the row that the snapshot shows and its history.
-/// The content is that of its part. Keys that are late by the active snapshot, or hidden, are left out.
+/// The content is that of its part. Keys that are delayed by the active snapshot, or hidden, are left out.
 pub fn each_key(
     tracked: &Tracked,
     at: Visibility,
@@ -72,7 +72,7 @@ pub fn each_key(
 ) -> Result<()> {
     let (parts, mut met) = (tracked.parts()?, BTreeMap::<Part, HashSet<String>>::new());
     for part in &parts {
-        met.insert(part.part.clone(), catalog::late_row_keys(part.id())?.into_iter().collect());
+        met.insert(part.part.clone(), catalog::delayed_row_keys(part.id())?.into_iter().collect());
     }
     by_row(tracked, at, |rows| {
         // SAFETY: the relation is open, and these are its rows.

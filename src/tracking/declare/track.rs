@@ -475,7 +475,7 @@ sql_function! {
         own_keys::release(&tracked)?;
         let stream_table = stream::table_by_name(&tracked.stream)?;
         as_table_owner(table, || drop_permission::allowed(|| catalog::drop_track_triggers(table, stream_table)))?;
-        catalog::delete_late_rows(Some(table))?;
+        catalog::delete_delayed_rows(Some(table))?;
         catalog::clear_contested(Some(table))?;
         untracked_tables::note(table, &tracked.stream)?;
         follower_hints::warn_of_local("the table is untracked")?;

@@ -112,7 +112,7 @@ fn rewrite_some(tracked: &Tracked, mut rewrite: Rewrite) -> Result<Left> {
     if rewrite.goal != goal {
         rewrite = Rewrite { goal, ..Rewrite::default() };
     }
-    // Otherwise all rows would be listed as late.
+    // Otherwise all rows would be listed as delayed.
     catalog::lock(tracked.table, pg_sys::RowExclusiveLock)?;
     let mut parts = tracked.parts()?;
     parts.retain(|part| Some(&part.part) > rewrite.done.as_ref());

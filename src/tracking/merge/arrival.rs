@@ -2,7 +2,7 @@
 //!
 //! Unsafe: the stream's table.
 
-use crate::catalog::{self, Lateness};
+use crate::catalog::{self, RowDelay};
 use crate::error::Result;
 use crate::pg::attempt::AttemptError;
 use crate::pg::scan::{self, EventScan, Scan, Stored, Visibility};
@@ -14,7 +14,7 @@ use crate::tracking::merge::informed::Informed;
 use crate::tracking::merge::job::Job;
 use crate::tracking::merge::queue::Queue;
 use crate::tracking::merge::row::{Arrived, Lack};
-use crate::tracking::merge::{late, own_values, slips};
+use crate::tracking::merge::{delayed, own_values, slips};
 use crate::tracking::past::histories::with_histories;
 use crate::tracking::table;
 use crate::tracking::table::part;
@@ -85,17 +85,17 @@ pub unsafe fn bring_in(
     if !catalog::Feature::SharedTables.is_installed() {
         return Ok(());
     }
-    let each_key = |found: &mut dyn FnMut(String, Lateness, &Stored) -> Result<()>| {
+    let each_key = |found: &mut dyn FnMut(String, RowDelay, &Stored) -> Result<()>| {
         share.spans.iter().try_for_each(|&(site, lane, after, last)| {
             let which = EventScan::Lane { index: stream.primary_key, site, lane, after };
             // SAFETY: the caller's promise.
             unsafe {
                 scan::walk(relation, which, Visibility::Latest, |event| {
-                    let late = Lateness::new(event.mark.hlc, event.mark.dot(stream.id));
+                    let delayed = RowDelay::new(event.mark.hlc, event.mark.dot(stream.id));
                     event
                         .key
                         .filter(|key| event.kind != CARRIED && key.starts_with(&share.prefix))
-                        .map_or(Ok(()), |key| found(key.to_owned(), late, event))
+                        .map_or(Ok(()), |key| found(key.to_owned(), delayed, event))
                         .map(if event.mark.seq < last { ControlFlow::Continue } else { ControlFlow::Break })
                 })
             }
@@ -109,8 +109,8 @@ pub unsafe fn bring_in(
     };
     if let Some(why) = obstacle {
         let mut rows = Vec::new();
-        each_key(&mut |key, late, _| {
-            rows.push((key, late, why.clone()));
+        each_key(&mut |key, delayed, _| {
+            rows.push((key, delayed, why.clone()));
             if rows.len() < ROWS_AT_ONCE { Ok(()) } else { batch::file(table, &core::mem::take(&mut rows)) }
         })?;
         return batch::file(table, &rows);
@@ -130,23 +130,23 @@ pub unsafe fn bring_in(
         let arrived =
             Arrived { after, since: since.unwrap_or(Hlc::MIN), informed: Informed::collect(histories, lanes, events)? };
         let mut batch = Batch::new(histories).queueing(queue)?;
-        each_key(&mut |key, late, event| {
+        each_key(&mut |key, delayed, event| {
             let values = arrived.informed.as_ref().and_then(|informed| informed.values(histories, event));
-            batch.add(Job { late: Some(late), values, ..Job::new(key, Lack::Events(&arrived)) })
+            batch.add(Job { delayed: Some(delayed), values, ..Job::new(key, Lack::Events(&arrived)) })
         })?;
         batch.finish()?;
         slips::note(histories, lanes)
     })
 }
 
-/// Lists the rows of events that were taken out of a stream as late, so that they are written again.
-pub fn mark_late(stream: &str, events: &[Event]) -> Result<()> {
+/// Lists the rows of events that were taken out of a stream as delayed, so that they are written again.
+pub fn mark_delayed(stream: &str, events: &[Event]) -> Result<()> {
     let why = AttemptError::new(b"55000", "its events were restamped".to_owned());
     for (table, keys) in part::by_table(stream, events.iter().filter_map(|event| event.key.clone()))? {
-        let late = |event: &Event| {
-            Some((keys.get(event.key.as_ref()?)?.clone(), Lateness::new(event.hlc, event.dot), why.clone()))
+        let delayed = |event: &Event| {
+            Some((keys.get(event.key.as_ref()?)?.clone(), RowDelay::new(event.hlc, event.dot), why.clone()))
         };
-        batch::file(table, &events.iter().filter_map(late).collect::<Vec<_>>())?;
+        batch::file(table, &events.iter().filter_map(delayed).collect::<Vec<_>>())?;
     }
     Ok(())
 }
@@ -157,7 +157,7 @@ pub fn finish_moves(mut tables: Vec<pg_sys::Oid>) -> Result<()> {
     tables
         .chunk_by(PartialEq::eq)
         .filter(|parts| parts.len() > 1)
-        .try_for_each(|parts| late::retry_displaced(parts[0]))?;
+        .try_for_each(|parts| delayed::retry_displaced(parts[0]))?;
     tables.dedup();
     own_values::restore(&tables)
 }

@@ -1,8 +1,8 @@
-//! Writes many rows of a tracked table, and lists those that cannot be written as late.
+//! Writes many rows of a tracked table, and lists those that cannot be written as delayed.
 //!
 //! A batch counts as a whole, so that rows can swap unique values.
 
-use crate::catalog::{self, Lateness};
+use crate::catalog::{self, RowDelay};
 use crate::error::{Result, internal, state};
 use crate::pg::advisory;
 use crate::pg::attempt::{AttemptError, LockTimeout, attempt};
@@ -65,18 +65,18 @@ pub fn lock(queue: &Queue, table: Oid) -> Result<bool> {
     Ok(true)
 }
 
-/// Returns the reason for which a row or table that somebody has locked is late.
+/// Returns the reason for which a row or table that somebody has locked is delayed.
 pub fn locked(what: &str) -> AttemptError {
     AttemptError::new(state::LOCK_NOT_AVAILABLE, format!("another transaction has locked the {what}"))
 }
 
-/// Lists rows as late.
-pub fn file(table: Oid, rows: &[(String, Lateness, AttemptError)]) -> Result<()> {
+/// Lists rows as delayed.
+pub fn file(table: Oid, rows: &[(String, RowDelay, AttemptError)]) -> Result<()> {
     if rows.is_empty() {
         return Ok(());
     }
     transaction::defer_work(shared::database()?, DeferredWork::TableRows);
-    catalog::insert_late_rows(table, rows)
+    catalog::insert_delayed_rows(table, rows)
 }
 
 /// Writes some columns of these rows again. The transaction has no changes of the table that are not events yet.
@@ -97,15 +97,15 @@ pub fn refresh(stream: &str, keys: impl IntoIterator<Item = String>, cause: Opti
 }
 
 fn refresh_table(table: Oid, stream: &str, keys: BTreeSet<String>, cause: Option<&Event>) -> Result<()> {
-    let late = cause.map(|event| Lateness::new(event.hlc, event.dot));
+    let delayed = cause.map(|event| RowDelay::new(event.hlc, event.dot));
     let is_locked = !keys.is_empty() && try_lock(table)?;
-    if let Some(late) = late.as_ref().filter(|_| !is_locked) {
-        return file(table, &keys.into_iter().map(|key| (key, late.clone(), locked("table"))).collect::<Vec<_>>());
+    if let Some(delayed) = delayed.as_ref().filter(|_| !is_locked) {
+        return file(table, &keys.into_iter().map(|key| (key, delayed.clone(), locked("table"))).collect::<Vec<_>>());
     }
     let Some(tracked) = part::find(table, stream)? else { return Ok(()) };
     with_histories(&tracked, Visibility::Latest, |histories| {
         let mut batch = Batch::new(histories);
-        for job in keys.into_iter().map(|key| Job { late: late.clone(), ..Job::new(key, Lack::Anything) }) {
+        for job in keys.into_iter().map(|key| Job { delayed: delayed.clone(), ..Job::new(key, Lack::Anything) }) {
             if is_locked { batch.add(job)? } else { batch.put_off(job, locked("table"))? }
         }
         batch.finish().map(drop)
@@ -175,7 +175,7 @@ pub fn remove_where(part: &Tracked, mut is_surplus: impl FnMut(&Row) -> Result<b
 /// Rows on their way into a table that [`try_lock`] has locked.
 pub struct Batch<'a> {
     histories: &'a Histories<'a>,
-    /// None if busy rows are late at once.
+    /// None if busy rows are delayed at once.
     queue: Option<&'a Queue>,
     jobs: Vec<Job<'a>>,
     /// Keys of `jobs`.
@@ -184,19 +184,19 @@ pub struct Batch<'a> {
     done: HashSet<String>,
     /// Rows that wait for unique values.
     blocked: BTreeMap<String, (Job<'a>, Vec<Holder>)>,
-    late: Vec<(String, Lateness, AttemptError)>,
+    delayed: Vec<(String, RowDelay, AttemptError)>,
     /// Keys of written rows that may have conflicts, by the least stamp of their new events.
     contested: BTreeMap<Option<Hlc>, Vec<String>>,
-    /// Reasons for late rows, by the site that began the table apart.
+    /// Reasons for delayed rows, by the site that began the table apart.
     apart: BTreeMap<SiteId, AttemptError>,
-    /// Keys of rows with values that this site has made up; None if they are listed as late instead.
+    /// Keys of rows with values that this site has made up; None if they are listed as delayed instead.
     made_up: Option<Vec<String>>,
 }
 
 impl<'a> Batch<'a> {
     pub fn new(histories: &'a Histories<'a>) -> Batch<'a> {
-        let (jobs, waiting, done, blocked, late, contested, apart) = Default::default();
-        Batch { histories, queue: None, jobs, waiting, done, blocked, late, contested, apart, made_up: None }
+        let (jobs, waiting, done, blocked, delayed, contested, apart) = Default::default();
+        Batch { histories, queue: None, jobs, waiting, done, blocked, delayed, contested, apart, made_up: None }
     }
 
     /// Returns a batch that may append events, since none are being stored meanwhile.
@@ -247,7 +247,8 @@ impl<'a> Batch<'a> {
         if self.jobs.len() >= ROWS_AT_ONCE { self.flush() } else { Ok(()) }
     }
 
-    /// Writes the remaining rows. Returns those that are late because of unique values, with the rows that have these.
+    /// Writes the remaining rows. Returns those that are delayed because of unique values, with the rows that have
+    /// these.
     pub fn finish(self) -> Result<BTreeMap<String, Vec<Holder>>> {
         let keys = self.write_remaining()?;
         are_written().map(|()| keys)
@@ -281,10 +282,10 @@ impl<'a> Batch<'a> {
         }
         if shared::database()?.deferred(DeferredWork::TableRows).may_exist() {
             let mut entries =
-                catalog::take_late_rows(self.histories.tracked.id(), jobs.iter().map(|job| job.key.as_str()))?;
+                catalog::take_delayed_rows(self.histories.tracked.id(), jobs.iter().map(|job| job.key.as_str()))?;
             for job in &mut jobs {
-                if let Some(late) = entries.remove(&job.key) {
-                    job.add_entry(self.histories, late)?;
+                if let Some(delayed) = entries.remove(&job.key) {
+                    job.add_entry(self.histories, delayed)?;
                 }
             }
         }
@@ -311,13 +312,13 @@ impl<'a> Batch<'a> {
         self.file()
     }
 
-    /// Lists the late rows and the contested keys so far.
+    /// Lists the delayed rows and the contested keys so far.
     fn file(&mut self) -> Result<()> {
         let Histories { tracked, stream, .. } = self.histories;
         for (since, keys) in core::mem::take(&mut self.contested) {
             catalog::note_contested_since(tracked.table, stream.id, &keys, since)?;
         }
-        file(tracked.table, &core::mem::take(&mut self.late))
+        file(tracked.table, &core::mem::take(&mut self.delayed))
     }
 
     fn attempt(&self, jobs: &[Job]) -> Result<core::result::Result<Vec<RowResult>, AttemptError>> {
@@ -360,13 +361,15 @@ impl<'a> Batch<'a> {
             },
             RowResult::Written { is_long, .. } => {
                 // With other events as the new ones, a large value could make the history count as long.
-                let is_done = is_long || job.listed.is_some() || job.arrived().is_none() && job.late.is_some();
+                let is_done = is_long || job.listed.is_some() || job.arrived().is_none() && job.delayed.is_some();
                 self.done.extend(is_done.then_some(job.key));
             }
             RowResult::Busy => {
                 let lacks = job.arrived().map(|arrived| arrived.firsts(self.histories.stream.id));
-                return self
-                    .put_off(Job { late: job.late.map(|late| Lateness { lacks, ..late }), ..job }, locked("row"));
+                return self.put_off(
+                    Job { delayed: job.delayed.map(|delayed| RowDelay { lacks, ..delayed }), ..job },
+                    locked("row"),
+                );
             }
             RowResult::Unplaced => {
                 let reason = "no partition takes the row; create or attach one".to_owned();
@@ -383,7 +386,7 @@ impl<'a> Batch<'a> {
         Ok(())
     }
 
-    /// Writes the columns that the table takes of a row that it has refused, and lists the row as late.
+    /// Writes the columns that the table takes of a row that it has refused, and lists the row as delayed.
     fn refused(&mut self, job: Job, mut why: AttemptError) -> Result<()> {
         let tracked = self.histories.tracked;
         match self.writing(|writer| writer.key_row(&job.key).and_then(|key| writer.find(&key)))? {
@@ -405,16 +408,16 @@ impl<'a> Batch<'a> {
         self.put_off(job, why)
     }
 
-    fn put_off(&mut self, Job { key, late, .. }: Job, why: AttemptError) -> Result<()> {
-        let late = match late {
-            Some(late) => late,
+    fn put_off(&mut self, Job { key, delayed, .. }: Job, why: AttemptError) -> Result<()> {
+        let delayed = match delayed {
+            Some(delayed) => delayed,
             None => {
                 let last = self.histories.changes(&key)?.pop();
                 let mark = last.ok_or_else(|| internal("a late row has no events"))?.mark;
-                Lateness::new(mark.hlc, mark.dot(self.histories.stream.id))
+                RowDelay::new(mark.hlc, mark.dot(self.histories.stream.id))
             }
         };
-        self.late.push((key, late, why));
+        self.delayed.push((key, delayed, why));
         Ok(())
     }
 

@@ -1,6 +1,6 @@
 //! Finds rows whose events give them one unique value, and appends the events by which one of them gives way.
 //!
-//! Must hold: a clash is judged between rows as their events give them, never by a row that is late. It is not
+//! Must hold: a clash is judged between rows as their events give them, never by a row that is delayed. It is not
 //! settled if the author of either row was free of the constraint: the row waits for this site's migration instead.
 //! [`gundb_core::tracked::clash_round`] decides.
 
@@ -197,12 +197,12 @@ fn confirmed(
     clashes: Vec<(String, Holder)>,
 ) -> Result<Vec<(String, Holder)>> {
     let is_hub = tracked.scoping().is_some() && streams::is_hub(tracked)?;
-    let late = catalog::late_stamps(tracked.id(), clashes.iter().map(|(_, holder)| holder.key.as_str()))?;
+    let delayed = catalog::delayed_row_stamps(tracked.id(), clashes.iter().map(|(_, holder)| holder.key.as_str()))?;
     with_writer(tracked, Triggers::None, |writer| {
         let mut confirmed = Vec::new();
         for (key, holder) in clashes {
             if let Some(part) = holder.foreign {
-                let stays = is_hub && catalog::late_stamps(part, [holder.key.as_str()].into_iter())?.is_empty();
+                let stays = is_hub && catalog::delayed_row_stamps(part, [holder.key.as_str()].into_iter())?.is_empty();
                 confirmed.extend(stays.then_some((key, holder)));
                 continue;
             }
@@ -213,7 +213,7 @@ fn confirmed(
                     Ok(writer.old_place().is_some_and(|place| tid_of(&place) == tid_of(&holder.place)))
                 })
             };
-            if blocked.contains(&holder.key) || !late.contains_key(&holder.key) && is_unchanged()? {
+            if blocked.contains(&holder.key) || !delayed.contains_key(&holder.key) && is_unchanged()? {
                 confirmed.push((key, holder));
             }
         }

@@ -18,7 +18,7 @@ use crate::tracking::table::row_text::Before;
 use gundb_core::tracked::UPDATED;
 use uuid::Uuid;
 
-/// Returns the reason for which such a row is late. Like a locked row, it is tried again at once.
+/// Returns the reason for which such a row is delayed. Like a locked row, it is tried again at once.
 pub fn reason() -> AttemptError {
     AttemptError::new(state::LOCK_NOT_AVAILABLE, "a value from a default has yet to become an event".to_owned())
 }

@@ -12,7 +12,7 @@
 //! has met those for a while queues for their tables instead, which keeps new writers out until it commits.
 //!
 //! Must hold: failed attempts take about twice `gundb.row_wait` at most. A lock that has outlasted `gundb.row_wait` is
-//! not waited for again, and its rows are late.
+//! not waited for again, and its rows are delayed.
 
 use crate::catalog;
 use crate::error::{Error, ErrorClass, Result, state};
@@ -196,7 +196,7 @@ impl Queue {
     }
 
     /// Waits by `lock`, or for a moment, for an obstacle that was first met at `since`. Returns true if the caller is
-    /// to try again, and false if the rows are late. Fails if the delivery must give way.
+    /// to try again, and false if the rows are delayed. Fails if the delivery must give way.
     pub fn wait(&self, obstacle: Obstacle, since: Instant, lock: Option<impl FnOnce() -> Result<()>>) -> Result<bool> {
         if self.is_spent || LASTING.with_borrow(|lasting| lasting.contains(&obstacle.blocker)) {
             return Ok(false);

@@ -21,7 +21,7 @@ const LONG_HISTORY: usize = 8;
 /// Changes of columns by their properties.
 pub type Patches<'a> = BTreeMap<&'a str, Patch<'a>>;
 
-/// Events that have just arrived, or that a late row lacks.
+/// Events that have just arrived, or that a delayed row lacks.
 pub struct Arrived {
     /// The last seq of each lane before them.
     pub after: BTreeMap<(SiteId, Lane), u64>,
@@ -59,7 +59,7 @@ impl Arrived {
 #[derive(Clone, Copy)]
 pub enum Lack<'a> {
     Anything,
-    /// The events that its entry among the late rows names.
+    /// The events that its entry among the delayed rows names.
     Listed,
     Events(&'a Arrived),
     /// The values of these properties. The row is neither inserted nor deleted.
@@ -170,14 +170,14 @@ pub fn write(
 }
 
 /// Returns the outcome for a key whose row the table cannot show. Its conflicts are listed all the same.
-fn without_row(histories: &Histories, key: &str, late: Option<RowResult>) -> Result<RowResult> {
+fn without_row(histories: &Histories, key: &str, delayed: Option<RowResult>) -> Result<RowResult> {
     let changes = histories.changes(key)?;
     let is_long = changes.len() >= LONG_HISTORY;
     let is_contested = histories.are_contested(None, changes.iter());
     let apart = apart_in(histories, &changes);
-    let late = late.filter(|_| histories.history(changes).row().is_some());
+    let delayed = delayed.filter(|_| histories.history(changes).row().is_some());
     histories.check()?;
-    Ok(late.unwrap_or(RowResult::Written { is_long, apart, is_contested, is_made_up: false }))
+    Ok(delayed.unwrap_or(RowResult::Written { is_long, apart, is_contested, is_made_up: false }))
 }
 
 /// Returns the row that a key should have, made of the one that the writer has found.

@@ -8,7 +8,7 @@ use crate::tracking::past::histories::{Histories, change};
 use crate::tracking::table::declarations::own_sites;
 use gundb_core::forget::NO_SALT;
 use gundb_core::tracked::{Action, ignored_part};
-use gundb_core::view::ignored::Ignored;
+use gundb_core::view_warnings::ignored::Ignored;
 use gundb_core::{Lane, SiteId};
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;

@@ -240,7 +240,7 @@ pub fn after(Afterwards { altered, rewrites, guards_keys, sequence, tasks, renam
         declare_name(&now.stream, &new_name)?;
     }
     if advisory::try_lock_rows(now.table) {
-        catalog::hasten_late_rows(now.table)?;
+        catalog::hasten_delayed_rows(now.table)?;
     }
     let Some(origin) = now.declarations.origin else {
         // The worker looks whether a blank copy can join now.

@@ -1,7 +1,7 @@
 //! First values: what rows show in a column while no event speaks of it. [`gundb_core::tracked::Layouts`] says which
 //! of the values that sites have proposed holds.
 //!
-//! Must hold: a column counts as following its basis only once every row does, or is listed as late.
+//! Must hold: a column counts as following its basis only once every row does, or is listed as delayed.
 
 use crate::catalog::{self, Basis};
 use crate::error::{Result, internal};

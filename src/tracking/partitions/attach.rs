@@ -1,4 +1,4 @@
-//! A partition that was attached or created joins the history, and gets the rows that were hidden or late.
+//! A partition that was attached or created joins the history, and gets the rows that were hidden or delayed.
 //!
 //! Must hold: the transaction's noted changes do not become events here. Tools move rows by DELETE, ATTACH and INSERT,
 //! and a row that is deleted and inserted again would add to its sums again.
@@ -59,8 +59,9 @@ pub fn join(tracked: &Tracked, table: Oid) -> Result<()> {
         overlapping.extend(hidden::ranges(tracked)?.iter().filter(|one| one.condition.may_overlap(&range)));
     }
     reveal::as_of_now(tracked, || {
-        let late = if reveal::awaits_cut(tracked)? { Vec::new() } else { catalog::late_streams(tracked.table)? };
-        if !has_rows && late.is_empty() && overlapping.is_empty() {
+        let delayed =
+            if reveal::awaits_cut(tracked)? { Vec::new() } else { catalog::delayed_row_streams(tracked.table)? };
+        if !has_rows && delayed.is_empty() && overlapping.is_empty() {
             return Ok(());
         }
         let changed = changed_keys(tracked)?;
@@ -68,10 +69,10 @@ pub fn join(tracked: &Tracked, table: Oid) -> Result<()> {
             by_row(tracked, Visibility::Latest, |rows| give_rows(rows, table, &numbers, &changed))?;
         }
         let is_wanted = |key: &str, leaf| leaves.contains(&leaf) && !changed.contains(key);
-        let late = if late.is_empty() { Vec::new() } else { tracked.parts_among(|| Ok(Some(late)))? };
-        each_history(&late, Visibility::Latest, |histories| {
+        let delayed = if delayed.is_empty() { Vec::new() } else { tracked.parts_among(|| Ok(Some(delayed)))? };
+        each_history(&delayed, Visibility::Latest, |histories| {
             merge::fill(histories, |write| {
-                catalog::late_row_keys(histories.tracked.id())?.iter().try_for_each(|key| {
+                catalog::delayed_row_keys(histories.tracked.id())?.iter().try_for_each(|key| {
                     match placement::of_key(tracked, key)? {
                         Placement::In(leaf) if is_wanted(key, leaf) => write(key),
                         _ => Ok(()),

@@ -1,7 +1,8 @@
 //! Partitioned tracked tables. The root has the history, and its partitions are each site's own business.
 //!
-//! Must hold: no change of partitions makes a `Deleted`. Each row that events give is in the table, late, or in a
-//! hidden range. A [`Row`](crate::tracking::table::row_text::Row) has the root's positions, whichever partition it is from.
+//! Must hold: no change of partitions makes a `Deleted`. Each row that events give is in the table, delayed, or in a
+//! hidden range. A [`Row`](crate::tracking::table::row_text::Row) has the root's positions, whichever partition it is
+//! from.
 //!
 //! | file | contents |
 //! |---|---|

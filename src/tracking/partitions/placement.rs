@@ -19,7 +19,7 @@ pub enum Placement {
     /// The partition, or a table without partitions itself.
     In(Oid),
     Hidden,
-    /// No partition takes the row, so it is late.
+    /// No partition takes the row, so it is delayed.
     Nowhere,
 }
 

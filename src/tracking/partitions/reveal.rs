@@ -28,7 +28,7 @@ use std::collections::HashSet;
 use std::ops::ControlFlow;
 
 /// Writes the rows of these ranges that are no longer hidden, if `is_wanted` says so for their key and partition. Those
-/// without a partition become late.
+/// without a partition become delayed.
 pub fn ranges(tracked: &Tracked, ranges: &[&HiddenRange], is_wanted: impl Fn(&str, Oid) -> bool) -> Result<()> {
     if ranges.is_empty() {
         return Ok(());
@@ -56,7 +56,7 @@ pub fn ranges(tracked: &Tracked, ranges: &[&HiddenRange], is_wanted: impl Fn(&st
     ended.try_for_each(|(one, _)| hidden::set(tracked, &one.range, false))
 }
 
-/// Ends a range that this transaction has hidden. Its rows go to the default partition, or become late.
+/// Ends a range that this transaction has hidden. Its rows go to the default partition, or become delayed.
 pub fn without_partition(named: &NamedRange) -> Result<()> {
     let Some(before) = table::of_stream(&named.stream)?.map(table::find).transpose()?.flatten() else { return Ok(()) };
     write_all()?;

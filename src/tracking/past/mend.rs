@@ -26,7 +26,7 @@ use std::collections::BTreeSet;
 pub fn mend(table: Oid, keys: BTreeSet<String>, theirs: bool) -> Result<()> {
     // This keeps the partitions as they are.
     catalog::lock(table, pg_sys::ShareUpdateExclusiveLock)?;
-    // A row that is missing cannot be locked. Readers go on, and arriving rows are late.
+    // A row that is missing cannot be locked. Readers go on, and arriving rows are delayed.
     lock::briefly(&lock::tree(table, pg_sys::ExclusiveLock)?, || Ok(()))?;
     table::find(table)?.filter(|_| !theirs).map_or(Ok(()), |tracked| blank_copies::before_write(&tracked))?;
     let Some(tracked) = table::find(table)? else { return Ok(()) };
@@ -44,8 +44,8 @@ fn mend_part(tracked: &Tracked, mut keys: BTreeSet<String>, theirs: bool) -> Res
     }
     with_histories(tracked, Visibility::Latest, |histories| histories.refuse_incomplete())?;
     let mut append = |histories: &Histories, lookup: &mut Lookup| {
-        let late = catalog::late_among(tracked.id(), keys.iter().map(String::as_str))?;
-        keys.retain(|key| !late.contains(key));
+        let delayed = catalog::delayed_among(tracked.id(), keys.iter().map(String::as_str))?;
+        keys.retain(|key| !delayed.contains(key));
         let mut appender = Appender::open(tracked)?;
         settings::with_context(|context| appender.set_context(context))?;
         for key in &keys {

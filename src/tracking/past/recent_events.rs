@@ -114,7 +114,7 @@ impl Histories<'_> {
         let mut firsts = BTreeMap::new();
         let mut from = since;
         for change in self.read(EventScan::KeyFrom { index: self.by_key, key, from: since })? {
-            from = from.min(change.late_since().unwrap_or(from));
+            from = from.min(change.delayed_since().unwrap_or(from));
             let first = firsts.entry((change.mark.site, change.mark.lane.run())).or_insert(change.mark);
             first.epoch = first.epoch.min(change.mark.epoch);
         }

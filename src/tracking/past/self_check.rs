@@ -1,4 +1,4 @@
-//! The steps of the [self-check](crate::self_check) in a tracked table. Rows that are late or wait for a cut are
+//! The steps of the [self-check](crate::self_check) in a tracked table. Rows that are delayed or wait for a cut are
 //! skipped, since `gundb.pending` lists them. So are hidden rows, whose events still count for the digests.
 
 use crate::catalog;
@@ -102,9 +102,9 @@ fn compare(part: &Tracked, expected: Expected, found: &mut Vec<Difference>) -> R
     if awaits_cut(part)? {
         return Ok(());
     }
-    let late = catalog::late_among(part.id(), expected.iter().map(|(key, _)| key.as_str()))?;
+    let delayed = catalog::delayed_among(part.id(), expected.iter().map(|(key, _)| key.as_str()))?;
     with_lookup(part, |lookup| {
-        for (key, told) in expected.into_iter().filter(|(key, _)| !late.contains(key)) {
+        for (key, told) in expected.into_iter().filter(|(key, _)| !delayed.contains(key)) {
             let problem = match (lookup.find(&key)?, told) {
                 (None, None) => None,
                 (None, Some(_)) => (!is_hidden(part, &key)?).then_some(Problem::Missing),

@@ -55,7 +55,7 @@ fn refusal(parent: &Tracked, child: &Tracked, scope: &str) -> Result<Error> {
     let (label, parent_label) = (catalog::quoted_table(child.table)?, catalog::quoted_table(parent.table)?);
     let message = format!("rows of {label} in {stream} refer to this key of table {parent_label}");
     let error = Error::new(state::FOREIGN_KEY, message);
-    Ok(if catalog::late_streams(parent.table)?.contains(&StreamId::of_name(&stream)) {
+    Ok(if catalog::delayed_row_streams(parent.table)?.contains(&StreamId::of_name(&stream)) {
         let hint = "Change the row at a site that holds only one of the two scopes.";
         error.detail("Their own parent may be in gundb.pending.").hint(hint)
     } else {

@@ -77,7 +77,8 @@ impl<'a> Family<'a> {
     fn may_have_pending_parent(&self, part: &Tracked) -> Result<bool> {
         // SAFETY: a variable of this process.
         let is_moved = unsafe { pg_sys::SessionReplicationRole } == pg_sys::SESSION_REPLICATION_ROLE_REPLICA as i32;
-        Ok(!is_moved && catalog::late_streams(self.parent.table)?.iter().any(|late| Some(*late) == part.id().scope))
+        Ok(!is_moved
+            && catalog::delayed_row_streams(self.parent.table)?.iter().any(|delayed| Some(*delayed) == part.id().scope))
     }
 
     /// Returns the scope of a row's parent, if that exists. With `locks`, it cannot move until the transaction ends.

@@ -46,8 +46,8 @@ use crate::{Clock, Dot, Event, StreamId, happened_before};
 pub use crate::chain::{FORGOTTEN, HASH, NO_SALT, stated_hash};
 pub(crate) use crate::forget_record::Unheard;
 pub use crate::forget_record::{Decision, Obstacle, Progress, Receipt, Record, Request, requests};
-pub use crate::log::{Log, NewEvent}; // MOVED
-pub use crate::milliseconds::DAY_MS; // MOVED
+use crate::log::{Log, NewEvent};
+use crate::milliseconds::DAY_MS;
 pub use content::{Content, is_shortened};
 pub use destroy::drop_keys;
 pub use hide::{UNEXPLAINED, fill_in, hide, learn, unexplained};

@@ -16,7 +16,6 @@ mod code;
 mod finding;
 mod problem;
 
-pub use crate::health_facts::{ConsumerFacts, Facts}; // MOVED
 pub use check::Check;
 pub use code::Code;
 pub use finding::Finding;

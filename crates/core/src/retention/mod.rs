@@ -44,13 +44,11 @@ use crate::log::Log;
 use crate::tracked::Cut;
 use crate::{Clock, Dot, Event, Hlc, SiteId, StreamId};
 
-pub use crate::hole::{Cause, Hole, chain_before, dropped_by, next_hole, obsolete}; // MOVED
-pub use crate::kept_state::{KeptContent, KeptState}; // MOVED
+use crate::hole::Hole;
 pub use announcement::Announcement;
 pub use closing::{ClosedHistory, Final, refuse_cut, refuse_final};
 pub use cut_time::CutTime;
 pub use cuts::{Cuts, HISTORY_CUT, cut_to_restore, straggler_rows, stragglers, uncovered};
-pub use cuts::{straggler_rows as late_rows, stragglers as late_events}; // MOVED
 pub use gate::{Delay, Gate};
 pub use group::{covers, group_of, group_of_table, is_group, lists_scope};
 pub use partial::{partial_before, unagreed_views};

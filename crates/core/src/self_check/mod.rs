@@ -16,7 +16,7 @@ mod tests;
 use serde::{Deserialize, Serialize};
 
 use crate::milliseconds::DAY_MS;
-pub use crate::report::Check; // MOVED
+use crate::report::Check;
 pub use finding::{Checked, REPAIR, finding};
 pub use tally::{Comparison, Contribution, EventMark, Subject, Tally, in_rotation, view_definition};
 

@@ -7,7 +7,7 @@
 use std::cmp::Ordering;
 use std::sync::Arc;
 
-pub use crate::stream_name::{SCHEMA_STREAM, SYSTEM_STREAM, is_permanent, system_stream}; // MOVED
+use crate::stream_name::SYSTEM_STREAM;
 
 /// Maximum number of patterns in a filter.
 pub const PATTERNS_MAX: usize = 1_000;

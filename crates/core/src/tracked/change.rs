@@ -50,7 +50,7 @@ pub struct Change {
     pub(super) author: SiteId,
     /// Positions of later events with the same id.
     pub(super) others: Vec<EventPosition>,
-    pub(super) late_since: Option<Hlc>,
+    pub(super) delayed_since: Option<Hlc>,
     /// Events that the author had seen beyond its epoch.
     pub(super) seen: Option<Clock>,
 }
@@ -116,7 +116,7 @@ impl Change {
             REVERTED => Action::Revert,
             _ => Action::Invalid("its type is not Inserted, Updated or Deleted"),
         };
-        let late_since = member(LATE).and_then(|json| text(&json)?.parse().ok());
+        let delayed_since = member(LATE).and_then(|json| text(&json)?.parse().ok());
         let seen = member(SEEN).and_then(|json| text(&json)?.parse().ok());
         let closes =
             member(CLOSES).is_some_and(|json| *json == Json::Bool(true)) && matches!(action, Action::Update(_));
@@ -145,7 +145,7 @@ impl Change {
             doubt,
             author,
             others,
-            late_since,
+            delayed_since,
             seen,
         }
     }
@@ -176,9 +176,9 @@ impl Change {
                 || causality.happened_before(mark, &self.mark))
     }
 
-    /// Returns the stamp from which on the author's row lacked the events of other sites, if it was late.
-    pub fn late_since(&self) -> Option<Hlc> {
-        self.late_since
+    /// Returns the stamp from which on the author's row lacked the events of other sites, if it was delayed.
+    pub fn delayed_since(&self) -> Option<Hlc> {
+        self.delayed_since
     }
 
     /// Returns true if the change closes the conflicts that its author had seen.
@@ -188,7 +188,7 @@ impl Change {
 
     /// Returns true if the change can only be in conflict with a concurrent one, and closes no conflict.
     pub fn is_plain(&self) -> bool {
-        self.late_since.is_none()
+        self.delayed_since.is_none()
             && self.clash.is_none()
             && self.action != Action::Revert
             && !self.closes
@@ -197,8 +197,8 @@ impl Change {
 
     /// Returns true if the author's row showed the other event too.
     pub(super) fn knew_of(&self, other: &Change, causality: &impl Causality) -> bool {
-        let was_late = other.author != self.author && self.late_since.is_some_and(|hlc| other.mark.hlc >= hlc);
-        !was_late && self.has_seen(other, causality)
+        let was_delayed = other.author != self.author && self.delayed_since.is_some_and(|hlc| other.mark.hlc >= hlc);
+        !was_delayed && self.has_seen(other, causality)
     }
 }
 

@@ -36,8 +36,6 @@ pub mod shared;
 mod source;
 
 pub use crate::lexer::{LanguageError, LanguageProblem};
-pub use crate::path::{Document, EventView, Path, PathSegment, Root}; // MOVED
-pub use crate::view_warnings::{Misspellings, TypeSchemas, ignored, not_updated, undefined_types}; // MOVED
 pub use alteration::{Alteration, AlterationError};
 pub use batch::{
     Batch, Group, LeftOut, Lookup, ReadEvent, Revert, Reverted, RevertedKey, Update, as_one, fold_events, original,

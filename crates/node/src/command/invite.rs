@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use gundb_core::sync::filter::SCHEMA_STREAM;
+use gundb_core::stream_name::SCHEMA_STREAM;
 use qrcodegen::{QrCode, QrCodeEcc};
 use serde_json::json;
 

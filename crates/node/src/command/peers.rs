@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use gundb_core::restamp::duration_text;
+use gundb_core::milliseconds::duration_text;
 use gundb_replication::SharedStore;
 
 use crate::command::progress::{transfers_of_database, transfers_of_store, with_transfers};

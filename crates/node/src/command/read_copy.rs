@@ -1,6 +1,6 @@
 //! The command that makes a read copy of a tracked table, as a hint for somebody who has looked for the table itself.
 
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::stream_name::SYSTEM_STREAM;
 use gundb_core::tracked::{ADD, Layout, TABLE_TRACKED};
 use serde_json::{Map, Value, json};
 

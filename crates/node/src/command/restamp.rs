@@ -4,8 +4,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use gundb_core::milliseconds::duration_text;
 use gundb_core::quantity;
-use gundb_core::restamp::duration_text;
 use gundb_replication::SharedStore;
 use serde_json::json;
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use gundb_core::retention::{KEEP_MS, RetentionError, is_group, keep_text, short_keep_warning};
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::stream_name::SYSTEM_STREAM;
 use gundb_core::{StreamName, quantity};
 use serde_json::json;
 

@@ -395,7 +395,7 @@ fn warn_of_undefined_types(context: &Context, site: &dyn SiteReader, name: &str)
     if site.streams()?.iter().any(|row| row.name == *stream && row.closed) {
         let defined = site.event_types(stream)?;
         let defined = defined.iter().map(|kind| kind.name.as_str()).collect();
-        for (message, hint) in gundb_core::view::undefined_types(stream, view.parsed.event_types(), &defined) {
+        for (message, hint) in gundb_core::view_warnings::undefined_types(stream, view.parsed.event_types(), &defined) {
             super::warn(context, &message, &hint);
         }
     }

@@ -6,7 +6,7 @@
 use gundb_core::bundle::{WireLimits, decode_question, encode_answer};
 use gundb_core::compare::{Answer, HeldDigest, Question};
 use gundb_core::report::REPEAT_MS;
-use gundb_core::sync::filter::system_stream;
+use gundb_core::stream_name::system_stream;
 use gundb_core::sync::message::{Accept, Hello, ON_POSTGRESQL};
 use gundb_core::{Clock, Dot};
 use gundb_replication::{ClientSession, NodeStore, ServerSession, SessionError, Store, StoreError};

@@ -12,7 +12,7 @@ use crate::peers::in_flight::{InFlight, content};
 use gundb_core::bundle::{
     Bundle, Frame, Kind, WireError, WireLimits, decode_bundle, decode_hello, encode_hello, sealed_file,
 };
-use gundb_core::forget::DAY_MS;
+use gundb_core::milliseconds::DAY_MS;
 use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::{Accept, Hello, Mismatch};
 use gundb_core::{Clock, Dot, LaneKey, SiteId};

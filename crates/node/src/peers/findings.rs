@@ -4,8 +4,8 @@
 use crate::peers::courier_store::CourierStore;
 use gundb_core::SiteId;
 use gundb_core::bundle::{WireLimits, encode_hello, reports_of};
-use gundb_core::forget::DAY_MS;
 use gundb_core::health::{Code, Status};
+use gundb_core::milliseconds::DAY_MS;
 use gundb_core::report::{Alert, Report};
 use gundb_core::sync::message::Hello;
 use gundb_replication::courier::envelope::Sent;

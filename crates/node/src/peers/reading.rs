@@ -2,8 +2,9 @@
 //! read.
 
 use crate::store::{Edge, has_passed_copy};
-use gundb_core::forget::Log;
-use gundb_core::sync::filter::{Filter, Flow, SYSTEM_STREAM};
+use gundb_core::log::Log;
+use gundb_core::stream_name::SYSTEM_STREAM;
+use gundb_core::sync::filter::{Filter, Flow};
 use gundb_core::sync::message::Accept;
 use gundb_core::{Clock, Event, SiteId, StreamId};
 use gundb_replication::replication_set::{Page, Query, ReplicationSet};

@@ -3,10 +3,11 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use gundb_core::forget::{EVENTS_MAX, Log, Request, is_order};
+use gundb_core::forget::{EVENTS_MAX, Request, is_order};
+use gundb_core::log::Log;
 use gundb_core::members::{restored_ms, state_and_reason};
 use gundb_core::self_check::Checked;
-use gundb_core::sync::filter::system_stream;
+use gundb_core::stream_name::system_stream;
 use gundb_core::{Event, SiteId, StreamId, quantity};
 use gundb_trust::{Invitation, Keyring};
 use uuid::Uuid;

@@ -2,13 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use gundb_core::forget::{DAY_MS, Log};
-use gundb_core::health::{Check, Code, ConsumerFacts, Facts, Finding, Problem, Tool};
+use gundb_core::health::{Check, Code, Finding, Problem, Tool};
+use gundb_core::health_facts::{ConsumerFacts, Facts};
 use gundb_core::limits::CLOCK_LEAD_MAX_MS;
+use gundb_core::log::Log;
 use gundb_core::members::{Stability, with_moved_values};
+use gundb_core::milliseconds::{DAY_MS, duration_text};
 use gundb_core::page::transaction_end;
 use gundb_core::report::Link;
-use gundb_core::restamp::{ahead_ms, duration_text};
+use gundb_core::restamp::ahead_ms;
 use gundb_core::retention::RetainedLog;
 use gundb_core::sync::transfer;
 use gundb_core::{Clock, Dot, Epoch, SiteId, StreamId, self_check};

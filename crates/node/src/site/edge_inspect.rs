@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use gundb_core::forget::Log;
+use gundb_core::log::Log;
 use gundb_core::view::shared::Content;
 use gundb_core::{Clock, Datum, Event, StreamId};
 use uuid::Uuid;

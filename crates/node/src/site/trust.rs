@@ -2,7 +2,7 @@
 
 use gundb_core::Hlc;
 use gundb_core::timestamp::Micros;
-use gundb_trust::{Denial, Key, late, revocation};
+use gundb_trust::{Denial, Key, revocation, revoked_events};
 
 use crate::error::Result;
 use crate::site::postgres::connection::{Connection, Record, Value};
@@ -70,12 +70,12 @@ impl Trust for Edge {
 
     fn revoked_events(&self, name: &str) -> Result<Rows> {
         let definitions = self.shown().definitions;
-        let row = |late::Late { event, is_reverted, .. }| {
+        let row = |revoked_events::RevokedEvent { event, is_reverted, .. }| {
             let (stream, id) = (definitions.name(event.dot.stream).map(str::to_owned), event.id.to_string());
             let (time, is_reverted) = (time(event.hlc.millis()), is_reverted.to_string());
             vec![stream, Some(id), Some(time), Some(event.kind), event.key, Some(event.data), Some(is_reverted)]
         };
-        Ok(self.read_keys(|keys| late::list(keys, name))?.into_iter().map(row).collect())
+        Ok(self.read_keys(|keys| revoked_events::list(keys, name))?.into_iter().map(row).collect())
     }
 }
 

@@ -5,7 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use gundb_core::forget::{FORGOTTEN, NewEvent, is_shortened};
+use gundb_core::forget::{FORGOTTEN, is_shortened};
+use gundb_core::log::NewEvent;
 use gundb_core::sync::filter::Filter;
 use gundb_core::tracked::CARRIED;
 use gundb_core::{Clock, Dot, Event, Hlc, Json, JsonProblem, Limits, STREAM_DECLARED, StreamId, TooLarge};
@@ -457,7 +458,7 @@ pub fn define(writing: &mut StoreTransaction<'_, '_>, kind: &str, key: &str, dat
     );
     let (kind, key, data, meta) = (kind.to_owned(), Some(key.to_owned()), data.to_string(), "{}".to_owned());
     let event = NewEvent { id: uuid_v7(now_ms())?, kind, key, data, meta };
-    append_own(writing, gundb_core::sync::filter::system_stream(), vec![event])
+    append_own(writing, gundb_core::stream_name::system_stream(), vec![event])
 }
 
 /// Appends events that gundb itself has made, with ids that are new here, within a transaction.

@@ -10,8 +10,8 @@ use std::time::Duration;
 use gundb_core::apply::{BlockedTransactions, Bounds, EARLY_MAX, Fresh, Incoming, LaneHead, Receiver, Verdict, Wait};
 use gundb_core::epochs::StoredEpoch;
 use gundb_core::forget::is_order;
+use gundb_core::hole::Hole;
 use gundb_core::limits::{CLOCK_LEAD_MAX_MS, KEY_BYTES_MAX, TYPE_BYTES_MAX};
-use gundb_core::retention::Hole;
 use gundb_core::sync::message::Accept;
 use gundb_core::{
     Chain, Clock, Dot, Epoch, EpochRecord, Hlc, Lane, LaneKey, Run, SiteId, StreamId, StreamName, Transaction,

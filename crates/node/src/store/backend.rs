@@ -7,11 +7,13 @@ use std::ops::Deref;
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
-use gundb_core::forget::DAY_MS;
-use gundb_core::forget::{FORGET_AFTER_MS, LogMut, NewEvent, Request, UpkeepInput};
+use gundb_core::forget::{FORGET_AFTER_MS, LogMut, Request, UpkeepInput};
+use gundb_core::log::NewEvent;
 use gundb_core::members::{Members, Statement};
+use gundb_core::milliseconds::DAY_MS;
 use gundb_core::retention::{Removal, RetainedLog};
-use gundb_core::sync::filter::{Filter, system_stream};
+use gundb_core::stream_name::system_stream;
+use gundb_core::sync::filter::Filter;
 use gundb_core::sync::transfer::{self, Transfers};
 use gundb_core::tracked::Cut;
 use gundb_core::view::ReadEvent;

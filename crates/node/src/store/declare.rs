@@ -28,7 +28,7 @@ impl Edge {
         self.writer.call(false, move |writing| {
             let name = name.as_str();
             // Use the same error as for all other commands on the system stream.
-            if name == gundb_core::sync::filter::SYSTEM_STREAM {
+            if name == gundb_core::stream_name::SYSTEM_STREAM {
                 writing.state.definitions.users_stream(name)?;
             }
             if writing.state.definitions.streams.get(name).is_some_and(|stream| stream.closed || !closed) {
@@ -123,7 +123,7 @@ pub(super) fn name_site(writing: &mut StoreTransaction<'_, '_>, name: &str) -> R
 
 /// Trusts all authors of the definitions in the store, so that these stay valid.
 fn keep_definers(writing: &mut StoreTransaction<'_, '_>) -> Result<()> {
-    let system = gundb_core::sync::filter::system_stream();
+    let system = gundb_core::stream_name::system_stream();
     let sites: Vec<_> = writing.state.lanes.keys().filter(|lane| lane.stream == system).map(|lane| lane.site).collect();
     for site in sites {
         writing.tables.definer.insert(site.0.as_bytes(), ())?;

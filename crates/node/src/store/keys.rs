@@ -12,9 +12,11 @@ use std::path::{Path, PathBuf};
 use std::sync::PoisonError;
 use std::sync::atomic::Ordering;
 
-use gundb_core::forget::{Log, NewEvent, Record};
+use gundb_core::forget::Record;
+use gundb_core::log::{Log, NewEvent};
 use gundb_core::retention::refuse_final;
-use gundb_core::sync::filter::{Filter, system_stream};
+use gundb_core::stream_name::system_stream;
+use gundb_core::sync::filter::Filter;
 use gundb_core::{Clock, Dot, Event, SiteId, StreamId};
 use gundb_trust::{
     Change, DEFINITIONS_KEY, Decided, Denial, DenialKind, Fingerprint, Invitation, Keyring, lost, revocation,
@@ -274,7 +276,7 @@ pub(super) fn apply(writing: &mut StoreTransaction<'_, '_>, changes: Vec<Change>
         Change::Name(name) => declare::name_site(writing, &name),
         Change::Revert(stream, reverts) => {
             let stream = writing.state.definitions.name(stream).unwrap_or_default().to_owned();
-            refuse_final(writing, &stream, &gundb_trust::late::named_by_hand(&reverts), now_ms())?;
+            refuse_final(writing, &stream, &gundb_trust::revoked_events::named_by_hand(&reverts), now_ms())?;
             let new = |NewEvent { id, kind, key, data, meta }| New {
                 stream: stream.clone(),
                 kind,
@@ -305,7 +307,7 @@ pub(super) fn note_removal(writing: &mut StoreTransaction<'_, '_>, events: &Cloc
     apply(writing, Vec::from_iter(note.map(|(name, note)| Change::Note(name, Some(note)))))
 }
 
-/// Returns the records of orders to forget, of which those that are late events are not trusted.
+/// Returns the records of orders to forget, of which those that are revoked events are not trusted.
 pub(super) fn distrust<L: Log<Error = Error> + Parts>(log: &L, mut records: Vec<Record>) -> Result<Vec<Record>> {
     if log.parts().2.has_revocations {
         revocation::distrust(&Keys { log, directory: None }, &mut records)?;

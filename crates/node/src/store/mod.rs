@@ -93,7 +93,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use gundb_core::report::KeptAlerts;
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::stream_name::SYSTEM_STREAM;
 use gundb_core::{Clock, SiteId};
 use gundb_replication::Links;
 use redb::backends::FileBackend;

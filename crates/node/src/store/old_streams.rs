@@ -11,7 +11,7 @@ use crate::store::{Edge, forget, links};
 
 impl Edge {
     /// Returns a link's filter without the old streams of groups that it does not carry whole. The hub and this site's
-    /// inviter still get them, since late events go that way.
+    /// inviter still get them, since holdovers go that way.
     pub(super) fn without_old_streams(&self, push: Filter, peer: &str) -> Result<Filter> {
         let tables = &self.shown().definitions.scoped_tables;
         if tables.is_empty() {

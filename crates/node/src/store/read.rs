@@ -3,7 +3,7 @@
 use std::collections::{BinaryHeap, HashSet};
 
 use gundb_core::forget::{UNEXPLAINED, is_shortened};
-use gundb_core::retention::chain_before;
+use gundb_core::hole::chain_before;
 use gundb_core::{Clock, Dot, Event, Hlc, LaneKey, Seq, SiteId, StreamId};
 
 use crate::error::{Error, Kind, Result};

@@ -7,9 +7,10 @@ use std::ops::RangeInclusive;
 
 use gundb_core::apply::LaneHead;
 use gundb_core::forget::{Record, for_sending};
+use gundb_core::hole::Hole;
 use gundb_core::record::decode_event;
-use gundb_core::retention::{Cuts, HISTORY_CUT, Hole, lists_scope};
-use gundb_core::sync::filter::system_stream;
+use gundb_core::retention::{Cuts, HISTORY_CUT, lists_scope};
+use gundb_core::stream_name::system_stream;
 use gundb_core::sync::message::Accept;
 use gundb_core::tracked::{Cut, SCOPES_KEY, SCOPES_LISTED, TABLE_TRACKED};
 use gundb_core::{

@@ -6,7 +6,7 @@ use std::cell::LazyCell;
 use std::collections::{BTreeSet, HashMap};
 
 use gundb_core::fold::is_reverted;
-use gundb_core::forget::Log;
+use gundb_core::log::Log;
 use gundb_core::sync::filter::Filter;
 use gundb_core::tracked::scope::{self, ScopeType};
 use gundb_core::tracked::{CARRIED, DELETED, INSERTED, UPDATED};
@@ -84,7 +84,7 @@ impl<'a, L: Log<Error = Error>> Router<'a, L> {
         }
         match self.scope_of(table, new) {
             Ok(stream) => Ok(new.key.map(|key| (stream, format!("{}/{key}", table.stream)))),
-            // The hub copies such late events into their scopes.
+            // The hub copies such holdovers into their scopes.
             Err(error) if error.kind == Kind::Invalid && table.has_gained && self.is_sent(&table.stream) => Ok(None),
             Err(error) => Err(error),
         }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use gundb_core::retention::Hole;
+use gundb_core::hole::Hole;
 use gundb_core::retention::{RetainedLog, Window};
 use gundb_core::{Clock, Epoch, EpochRecord, Hlc, LaneKey, Run, Seq, SiteId, TransactionId};
 use gundb_replication::signatures::{Evidence, Mark, SignedLog, Writes};

@@ -10,10 +10,10 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use gundb_core::apply::LaneHead;
 use gundb_core::epochs::StoredEpoch;
+use gundb_core::hole::chain_before;
 use gundb_core::members::ACKNOWLEDGED;
 use gundb_core::record::encode_event;
-use gundb_core::retention::chain_before;
-use gundb_core::sync::filter::system_stream;
+use gundb_core::stream_name::system_stream;
 use gundb_core::{Chain, Clock, Dot, Epoch, Event, Hlc, Lane, LaneKey, Run, StreamId};
 use gundb_trust::signatures::new_hellos;
 use uuid::Uuid;

@@ -7,7 +7,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use gundb_core::Clock;
-use gundb_core::view::{Misspellings, Reading};
+use gundb_core::view::Reading;
+use gundb_core::view_warnings::Misspellings;
 use gundb_site::kept::Page;
 
 use crate::error::{Error, Kind, Result};

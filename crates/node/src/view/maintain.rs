@@ -2,8 +2,9 @@
 //! and which are folded again from all events of their key.
 
 use gundb_core::fold::{EventPosition, FoldEvent, RowState};
-use gundb_core::view::ignored::{self, Notes};
-use gundb_core::view::{Batch, Folded, Folder, Lookup, Misspellings, ReadEvent, Update};
+use gundb_core::view::{Batch, Folded, Folder, Lookup, ReadEvent, Update};
+use gundb_core::view_warnings::Misspellings;
+use gundb_core::view_warnings::ignored::{self, Notes};
 use gundb_core::{Event, LaneKey, StreamId};
 use uuid::Uuid;
 

@@ -51,7 +51,7 @@ impl Edge {
         for view in shown.views.0.values() {
             for zone in view.definition.rules().map_err(invalid)?.outdated_zones(&zone_file) {
                 let data = shown.definitions.views.current(&view.name).map(|shared| &shared.data);
-                let definitions = self.history(gundb_core::sync::filter::SYSTEM_STREAM, &view.definition.stream)?;
+                let definitions = self.history(gundb_core::stream_name::SYSTEM_STREAM, &view.definition.stream)?;
                 let own = definitions.iter().rfind(|event| event.kind == VIEW_DEFINED && Some(&event.data) == data);
                 let is_of_here = own.is_none_or(|event| event.dot.site == shown.site);
                 found.extend(is_of_here.then(|| (view.name.clone(), zone.to_owned())));

@@ -1,9 +1,11 @@
 //! Stored events as a view reads them.
 
 use gundb_core::fold::{EventPosition, REVERTED};
+use gundb_core::path::EventView;
 use gundb_core::tracked::CARRIED;
-use gundb_core::view::ignored::Ignored;
-use gundb_core::view::{EventView, Misspellings, ReadEvent, Reading, TypeSchemas, reverted_by};
+use gundb_core::view::{ReadEvent, Reading, reverted_by};
+use gundb_core::view_warnings::ignored::Ignored;
+use gundb_core::view_warnings::{Misspellings, TypeSchemas};
 use gundb_core::{Event, Json, Limits};
 use uuid::Uuid;
 

@@ -4,8 +4,7 @@
 use std::collections::BTreeSet;
 
 use gundb_core::tracked::{Change, ignored_part};
-use gundb_core::view::ignored;
-use gundb_core::view::{Misspellings, not_updated};
+use gundb_core::view_warnings::{Misspellings, ignored, not_updated};
 use gundb_core::{Dot, Event, Json, LaneKey};
 
 use crate::error::Result;

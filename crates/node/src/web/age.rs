@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use gundb_core::restamp::duration_text;
+use gundb_core::milliseconds::duration_text;
 use maud::{Markup, html};
 
 /// Age from which a reading no longer describes the present.

@@ -7,7 +7,8 @@
 use std::slice;
 
 use gundb_core::fold::{Effect, Fold, FoldValue, LifeAction, Operation};
-use gundb_core::view::{Column, EventView, Reading, RowEffect};
+use gundb_core::path::EventView;
+use gundb_core::view::{Column, Reading, RowEffect};
 use gundb_core::{Datum, Hlc, Json, Limits, SiteId};
 use uuid::Uuid;
 

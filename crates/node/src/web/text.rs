@@ -4,7 +4,7 @@
 //! has no control characters.
 
 use gundb_core::Hlc;
-use gundb_core::restamp::duration_text;
+use gundb_core::milliseconds::duration_text;
 use gundb_core::timestamp::Micros;
 use maud::{Markup, html};
 

@@ -5,9 +5,10 @@ use std::path::Path;
 
 use gundb_core::bundle::encode_bundle;
 use gundb_core::fold::{Appended, Contexts, EventPosition, REVERTED, specification};
+use gundb_core::path::EventView;
 use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::Accept;
-use gundb_core::view::{EventView, Reading};
+use gundb_core::view::Reading;
 use gundb_core::{
     Chain, Clock, Datum, Epoch, EpochRecord, Event, Hlc, Json, Lane, Limits, Run, SiteId, StreamId, Transaction,
 };

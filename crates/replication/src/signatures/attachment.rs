@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use gundb_core::forget::is_order;
-use gundb_core::retention::Hole;
-use gundb_core::sync::filter::system_stream;
+use gundb_core::hole::Hole;
+use gundb_core::stream_name::system_stream;
 use gundb_core::{SiteId, Transaction};
 use gundb_trust::signatures::{LaneProof, declaration_id};
 use uuid::Uuid;

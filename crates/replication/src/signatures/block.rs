@@ -9,7 +9,8 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use gundb_core::retention::{Hole, Removal};
+use gundb_core::hole::Hole;
+use gundb_core::retention::Removal;
 use gundb_core::{Dot, LaneKey, Seq};
 use gundb_trust::signatures::{Author, Gap, Hash, LaneProof, Leaf, block_of, lane_of};
 

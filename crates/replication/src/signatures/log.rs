@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use gundb_core::apply::Problem;
-use gundb_core::retention::{Hole, Window};
+use gundb_core::hole::Hole;
+use gundb_core::retention::Window;
 use gundb_core::{Chain, Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, Transaction};
 use gundb_trust::signatures::{Hash, Leaf, context, outline_hash};
 use gundb_trust::{Change, Keyring};

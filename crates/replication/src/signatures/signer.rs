@@ -5,8 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::bundle::{Bundle, SignedBundle};
-use gundb_core::retention::Hole;
-use gundb_core::sync::filter::system_stream;
+use gundb_core::hole::Hole;
+use gundb_core::stream_name::system_stream;
 use gundb_core::{Clock, Dot, Event, Hlc, LaneKey, Seq, SiteId};
 use gundb_trust::signatures::{
     Announcement, Author, BLOCK, Gap, Hash, LaneProof, Leaf, START, SigningKey, block_of, declaration_id, lane_of,

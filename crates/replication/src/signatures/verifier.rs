@@ -9,8 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::apply::{Problem, Refusal, Verdict, firsts};
 use gundb_core::forget::{is_blank, is_shortened};
-use gundb_core::retention::{Cause, Hole};
-use gundb_core::sync::filter::system_stream;
+use gundb_core::hole::{Cause, Hole};
+use gundb_core::stream_name::system_stream;
 use gundb_core::sync::message::Accept;
 use gundb_core::{Chain, Clock, Dot, Epoch, EpochRecord, Event, Hlc, SiteId, StreamName, Transaction};
 use gundb_trust::lost;

@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 use gundb_core::fold::{Contexts, is_reverted};
+use gundb_core::path::EventView;
 use gundb_core::tracked::{Change, Cut, DELETED, History, INSERTED, UPDATED};
 use gundb_core::upcast::Upcasts;
-use gundb_core::view::{EventView, Folder, ReadEvent, View, as_one};
+use gundb_core::view::{Folder, ReadEvent, View, as_one};
 use gundb_core::{Dot, Event, Json, Limits};
 use uuid::Uuid;
 

@@ -1,7 +1,8 @@
 //! Pages between two sites. The engine reads and judges them; sessions and signatures are left out for speed.
 
 use gundb_core::apply::Verdict;
-use gundb_core::retention::{Cause, Window};
+use gundb_core::hole::Cause;
+use gundb_core::retention::Window;
 use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::Accept;
 use gundb_replication::replication_set::{Page, Query, ReplicationSet};

@@ -1,8 +1,8 @@
 //! Writes, reverts and yields. The table has the columns `slot` and `note`, and the sum `stock`.
 
 use gundb_core::fold::{REVERTED, revert_id};
-use gundb_core::forget::NewEvent;
 use gundb_core::json::Object;
+use gundb_core::log::NewEvent;
 use gundb_core::retention::refuse_final;
 use gundb_core::tracked::{ADD, CLASH, DELETED, INSERTED, UPDATED, UniqueColumn};
 use gundb_core::{Dot, Event, Json};

@@ -10,7 +10,7 @@
 mod check;
 mod exchange;
 
-use gundb_core::forget::NewEvent;
+use gundb_core::log::NewEvent;
 use gundb_core::sync::filter::Filter;
 use gundb_core::tracked::schema::SCHEMA_TRACKED;
 use gundb_core::tracked::scope::ScopeChange;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use gundb_core::forget::DAY_MS;
+use gundb_core::milliseconds::DAY_MS;
 
 use super::{Fleet, HOUR_MS, HUB, Mutation, STREAM, TABLE};
 use crate::{Counts, Failure};

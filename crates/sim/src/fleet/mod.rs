@@ -24,8 +24,8 @@ mod table;
 
 use std::time::Duration;
 
-use gundb_core::forget::DAY_MS;
 use gundb_core::limits::CLOCK_LEAD_MAX_MS;
+use gundb_core::milliseconds::DAY_MS;
 use gundb_core::sync::message::Accept;
 use gundb_core::{Hlc, Run};
 use gundb_replication::memory::MemoryStore;
@@ -37,7 +37,7 @@ use crate::{Counts, Failure};
 pub use check::{CRITICAL_SHOWS, HELD_BEFORE_DROPPED, SENT_BEFORE_DROPPED, SHUT_OUT};
 use ledger::Ledger;
 pub use life::{Feature, run};
-pub use rest::LATE_EVENTS_REVERTED;
+pub use rest::REVOKED_EVENTS_REVERTED;
 
 /// The stream with events about persons.
 pub const STREAM: &str = crate::forget::STREAM_NAME;

@@ -1,7 +1,8 @@
 //! The actions of users and operators, by the procedures that their calls run.
 
-use gundb_core::forget::{self, Decision, Keep, LogMut, NewEvent, Progress, Target};
+use gundb_core::forget::{self, Decision, Keep, LogMut, Progress, Target};
 use gundb_core::health::Code as HealthCode;
+use gundb_core::log::NewEvent;
 use gundb_core::members::ErasureState;
 use gundb_core::retention::{Blocker, blockers};
 use gundb_core::{Dot, StreamId};
@@ -179,7 +180,9 @@ impl Fleet {
                 HealthCode::OrderStuck | HealthCode::OrderIncomplete => approve_orders(site).map(|()| "approved")?,
                 HealthCode::RevokedEvents => {
                     for revoked in revocation::list(site, &Default::default())?.iter().filter(|one| one.counts) {
-                        site.decide(|keys| gundb_trust::late::restore(keys, &revoked.site.to_string(), Some(0), None))?;
+                        site.decide(|keys| {
+                            gundb_trust::revoked_events::restore(keys, &revoked.site.to_string(), Some(0), None)
+                        })?;
                     }
                     "late events judged"
                 }

@@ -1,7 +1,7 @@
 //! The end of a run: lines are sound, clocks are right, and operators do what health tells them.
 
-use gundb_core::forget::DAY_MS;
 use gundb_core::health::{Code, Problem, Status};
+use gundb_core::milliseconds::DAY_MS;
 use gundb_core::{Clock, Dot, StreamId};
 
 use super::check::{can_read, describe};
@@ -11,7 +11,7 @@ use crate::Failure;
 use crate::retention::ensure;
 use crate::site::Site;
 
-pub const LATE_EVENTS_REVERTED: &str = "exactly the late events of a revoked site are reverted";
+pub const REVOKED_EVENTS_REVERTED: &str = "exactly the late events of a revoked site are reverted";
 /// Days of a round, in which all sites work and exchange.
 const ROUND_DAYS: u64 = 2;
 /// Rounds within which the fleet must come to rest.
@@ -127,7 +127,7 @@ impl Fleet {
         let site = &self.nodes[at].site;
         // The warning of an invented event stays for weeks, since no true one takes its place.
         let is_of_lie = |problem: &Problem| problem.code == Code::EventsUnsigned && self.ledger.lied_to.contains(&at);
-        // No operator here carries a bundle with the late events that only a peer holds.
+        // No operator here carries a bundle with the revoked events that only a peer holds.
         let needs_bundle = |problem: &Problem| problem.code == Code::RevokedEvents && problem.figures.is_empty();
         let warnings = site.findings()?.into_iter().filter(|finding| finding.status >= Status::Warning);
         let mut problems = warnings.flat_map(|finding| finding.problems);
@@ -167,14 +167,14 @@ impl Fleet {
     /// Checks the events of the stream that a site stores. After a restore, a revocation may have been repeated.
     fn check_reverts(&mut self, at: usize) -> Result<(), Failure> {
         let (site, held) = (&self.nodes[at].site, self.nodes[at].site.holds());
-        let is_late = |dot: &Dot| {
+        let is_revoked_event = |dot: &Dot| {
             let revocation = self.ledger.revoked.iter().find(|(revoked, _)| self.nodes[**revoked].site.id == dot.site);
             revocation.is_some_and(|(_, revocation)| !revocation.named.covers(dot))
         };
         let events = site.select(StreamId::of_name(STREAM), |event| event.kind == SEEN);
         for event in events.iter().filter(|_| self.ledger.restored_ms.is_empty()) {
             let is_reverted = self.ledger.is_reverted(event, &held);
-            ensure(is_reverted == is_late(&event.dot), LATE_EVENTS_REVERTED, site, describe(event))?;
+            ensure(is_reverted == is_revoked_event(&event.dot), REVOKED_EVENTS_REVERTED, site, describe(event))?;
             if is_reverted {
                 self.counts.hit("late event reverted");
             }

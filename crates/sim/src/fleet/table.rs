@@ -1,6 +1,7 @@
 //! A tracked table whose rows have a sum. The hub closes its history, and so makes the cuts.
 
-use gundb_core::forget::{DAY_MS, NewEvent};
+use gundb_core::log::NewEvent;
+use gundb_core::milliseconds::DAY_MS;
 use gundb_core::retention::Closing;
 use gundb_core::tracked::{ADD, INSERTED, TABLE_TRACKED, UPDATED};
 use gundb_core::{Event, Json, Limits, StreamId};

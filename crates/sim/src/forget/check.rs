@@ -3,10 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use gundb_core::forget::{
-    Content, DAY_MS, FORGET_AFTER_MS, Order, RECALLED, Request, is_order, is_shortened, unexplained,
-};
+use gundb_core::forget::{Content, FORGET_AFTER_MS, Order, RECALLED, Request, is_order, is_shortened, unexplained};
 use gundb_core::members::{ACKNOWLEDGED, ErasureState, Members};
+use gundb_core::milliseconds::DAY_MS;
 use gundb_core::{Chain, Dot, Event, Hlc, SiteId, digest, verify_chain};
 use uuid::Uuid;
 
@@ -227,7 +226,7 @@ impl World {
             .try_for_each(|record| ensure(!record.is_open(), NOTHING_LEFT, site, record))?;
         for event in shown {
             ensure(!is_order(event) || Order::read(event).key.is_none(), NOTHING_LEFT, site, event)?;
-            // Late events of other sites can turn up when no order has the key any more.
+            // Stragglers of other sites can turn up when no order has the key any more.
             if self.is_intact(event.dot.site) && !self.oracle.absent.contains(&event.dot.site) {
                 let order = self.oracle.orders_at(site).find(|(order, _)| self.oracle.escapes(site, event, order));
                 ensure(order.is_none(), HIDDEN, site, (order.map(|(_, given)| given.request), event))?;

@@ -17,8 +17,9 @@ mod oracle;
 mod site;
 mod users;
 
-use gundb_core::forget::{DAY_MS, Decision, FORGET_AFTER_MS, Request};
+use gundb_core::forget::{Decision, FORGET_AFTER_MS, Request};
 use gundb_core::members::{ErasureState, KnownSites, Members};
+use gundb_core::milliseconds::DAY_MS;
 use gundb_core::sync::message::Accept;
 
 use crate::random::Random;
@@ -47,7 +48,7 @@ pub enum Mutation {
     LastOrderCounts,
     /// An order waits for the events that it names, and holds up what follows it
     OrderBlocksItsRun,
-    /// Upkeep finds no late events
+    /// Upkeep finds no stragglers
     LateEventsNotNamed,
     /// Orders keep what a later one took
     OrdersNotCut,

@@ -94,15 +94,16 @@ impl Oracle {
                 .values()
                 .any(|record| record.dot == *dot && record.key.is_some() && !record.is_key_inferred)
         };
-        // A site believes its own orders, also one by which a thief has named a late event and taken nothing.
+        // A site believes its own orders, also one by which a thief has named a straggler and taken nothing.
         let is_own_forgery = |dot: &Dot| dot.site == site.id && self.forged.contains(&self.events[dot].id);
         let is_shielded =
             |id| self.orders.iter().any(|(dot, given)| is_own_forgery(dot) && given.order.events.contains_key(&id));
-        let has_late = |dot| {
+        let has_stragglers = |dot| {
             shown.iter().chain(site.uncommitted()).any(|event| self.escapes(site, event, dot) && !is_shielded(event.id))
         };
-        let undone =
-            self.orders_at(site).filter(|(dot, given)| given.leak(&found).is_some() || has_key(dot) && has_late(*dot));
+        let undone = self
+            .orders_at(site)
+            .filter(|(dot, given)| given.leak(&found).is_some() || has_key(dot) && has_stragglers(*dot));
         undone.map(|(dot, _)| *dot).collect()
     }
 

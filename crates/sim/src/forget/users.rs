@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use gundb_core::Event;
 use gundb_core::fold::{REVERTED, revert_id};
-use gundb_core::forget::{self, Content, Decision, Keep, LogMut, NewEvent, Order, Request, Target, is_order};
+use gundb_core::forget::{self, Content, Decision, Keep, LogMut, Order, Request, Target, is_order};
+use gundb_core::log::NewEvent;
 use uuid::Uuid;
 
 use super::World;

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 
 use gundb_core::forget::is_order;
-use gundb_core::retention::{Blocker, Hole, Setting, chain_before};
+use gundb_core::hole::{Hole, chain_before};
+use gundb_core::retention::{Blocker, Setting};
 use gundb_core::{Chain, Clock, Dot, Event, Hlc, SiteId, StreamId};
 use gundb_trust::signatures::{Hash, LaneProof, lane_of};
 

@@ -3,10 +3,12 @@
 use std::collections::BTreeSet;
 use std::ops::Deref;
 
-use gundb_core::forget::{FORGET_AFTER_MS, LogMut, NewEvent, Request, UpkeepInput};
+use gundb_core::forget::{FORGET_AFTER_MS, LogMut, Request, UpkeepInput};
+use gundb_core::log::NewEvent;
 use gundb_core::members::{Members, Readers, Statement};
 use gundb_core::retention::Removal;
-use gundb_core::sync::filter::{Filter, system_stream};
+use gundb_core::stream_name::system_stream;
+use gundb_core::sync::filter::Filter;
 use gundb_core::sync::transfer::{self, Transfers};
 use gundb_core::tracked::Cut;
 use gundb_core::view::ReadEvent;

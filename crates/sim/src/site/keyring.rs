@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use gundb_core::retention::Window;
-use gundb_core::sync::filter::{Filter, system_stream};
+use gundb_core::stream_name::system_stream;
+use gundb_core::sync::filter::Filter;
 use gundb_core::{Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId};
 use gundb_replication::signatures::{Mark, SignedLog};
 use gundb_replication::{BundleBuffer, Snapshot, Store};

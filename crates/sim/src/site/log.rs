@@ -2,8 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gundb_core::forget::{ForgetError, Log, LogMut, NewEvent, Order, Record, is_order};
-use gundb_core::retention::{Final, Hole, RetainedLog, RetentionError};
+use gundb_core::forget::{ForgetError, LogMut, Order, Record, is_order};
+use gundb_core::hole::Hole;
+use gundb_core::log::{Log, NewEvent};
+use gundb_core::retention::{Final, RetainedLog, RetentionError};
 use gundb_core::tracked::Cut;
 use gundb_core::{Clock, Dot, Epoch, Event, Hlc, Seq, SiteId, StreamId};
 use gundb_site::Backend;

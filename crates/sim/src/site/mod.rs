@@ -22,12 +22,12 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::apply::Refusal;
-use gundb_core::forget::NewEvent;
 use gundb_core::health::Finding;
+use gundb_core::hole::Hole;
+use gundb_core::log::NewEvent;
 use gundb_core::members::{KnownSites, Members};
 use gundb_core::report::HeldReport;
-use gundb_core::retention::Hole;
-use gundb_core::sync::filter::system_stream;
+use gundb_core::stream_name::system_stream;
 use gundb_core::{Chain, Clock, Dot, Event, Lane, LaneKey, Limits, Run, SiteId, StreamId, canonical_text};
 use gundb_replication::memory::{self, MemoryStore};
 use gundb_replication::signatures::Writes;

@@ -4,8 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::apply::{Problem, Refusal, Verdict};
 use gundb_core::bundle::Part;
-use gundb_core::forget::{Content, Log, for_sending, is_order};
-use gundb_core::retention::{Cuts, Hole, Window, is_tracked};
+use gundb_core::forget::{Content, for_sending, is_order};
+use gundb_core::hole::Hole;
+use gundb_core::log::Log;
+use gundb_core::retention::{Cuts, Window, is_tracked};
 use gundb_core::sync::message::Accept;
 use gundb_core::sync::transfer::{self, Transfers};
 use gundb_core::{Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId, Transaction};

@@ -7,7 +7,7 @@ use std::ops::Deref;
 use std::time::Duration;
 
 use gundb_core::fold::Contexts;
-use gundb_core::forget::NewEvent;
+use gundb_core::log::NewEvent;
 use gundb_core::retention::Blocker;
 use gundb_core::tracked::{Action, CARRIED, Change, Cut, FirstValues};
 use gundb_core::{Clock, Event, Hlc, Json, Limits, SiteId, StreamId};

@@ -3,8 +3,8 @@
 //! Events travel as bundles between the engine's stores. Core computes patches and settlements; the table, its
 //! constraints and its locks are a model of PostgreSQL's.
 //!
-//! Checks after each step: the table keeps its constraints, and each row that is not late is the fold of its events.
-//! Checks at the end: no site writes any more, no row is late, and all sites have the same rows and conflicts.
+//! Checks after each step: the table keeps its constraints, and each row that is not delayed is the fold of its events.
+//! Checks at the end: no site writes any more, no row is delayed, and all sites have the same rows and conflicts.
 //!
 //! | file | contents |
 //! |---|---|

@@ -20,7 +20,7 @@ pub struct Site {
     pub log: Log,
     pub table: Table,
     /// Events that the site holds and its table lacks.
-    pub late: BTreeMap<Key, BTreeSet<EventPosition>>,
+    pub delayed: BTreeMap<Key, BTreeSet<EventPosition>>,
     /// Keys that a user holds. The user can write their rows, while arriving events must wait.
     pub locked: BTreeSet<Key>,
     /// False for a site of version 0.3.4, which removes a row whose number clashes.
@@ -30,8 +30,8 @@ pub struct Site {
 
 impl Site {
     pub fn new(number: u64, mutation: Option<Mutation>, trace: bool) -> Site {
-        let (table, late, locked) = Default::default();
-        Site { log: Log::new(number, trace), table, late, locked, renumbers: true, mutation }
+        let (table, delayed, locked) = Default::default();
+        Site { log: Log::new(number, trace), table, delayed, locked, renumbers: true, mutation }
     }
 
     /// Returns a column and those tied to it, or the column alone if this fault is planted.
@@ -44,16 +44,16 @@ impl Site {
         self.apply(stored)
     }
 
-    /// Writes these events and all late ones to the table as one batch, so that rows can swap values. Rows that are
-    /// locked, or that a unique index refuses, stay late.
+    /// Writes these events and all delayed ones to the table as one batch, so that rows can swap values. Rows that are
+    /// locked, or that a unique index refuses, stay delayed.
     pub fn apply(&mut self, stored: Stored) -> Result<(), Failure> {
         for (key, mark) in stored {
-            self.late.entry(key).or_default().insert(mark);
+            self.delayed.entry(key).or_default().insert(mark);
             if self.locked.contains(&key) {
                 self.log.counts.hit("event for a locked row");
             }
         }
-        let mut keys: Vec<_> = self.late.keys().copied().filter(|key| !self.locked.contains(key)).collect();
+        let mut keys: Vec<_> = self.delayed.keys().copied().filter(|key| !self.locked.contains(key)).collect();
         let mut table = self.table.clone();
         for &key in &keys {
             let row = self.patched_row(key);
@@ -66,15 +66,15 @@ impl Site {
             let refused = keys.remove(at);
             schema::put(&mut table, refused, self.table.get(&refused).cloned());
         }
-        self.late.retain(|key, _| !keys.contains(key));
+        self.delayed.retain(|key, _| !keys.contains(key));
         self.table = table;
         Ok(())
     }
 
     fn patched_row(&mut self, key: Key) -> Option<Values> {
-        let (late, row) = (&self.late[&key], self.table.get(&key).cloned().unwrap_or_default());
-        let is_new = |mark: &EventPosition| late.contains(mark);
-        let first = late.first().map(|mark| mark.hlc);
+        let (delayed, row) = (&self.delayed[&key], self.table.get(&key).cloned().unwrap_or_default());
+        let is_new = |mark: &EventPosition| delayed.contains(mark);
+        let first = delayed.first().map(|mark| mark.hlc);
         let is_needed =
             |change: &&Change| !matches!(change.action, Action::Update(_)) || Some(change.mark.hlc) >= first;
         let recent = self.log.history_of(self.log.changes(key).iter().filter(is_needed));
@@ -89,13 +89,13 @@ impl Site {
         row
     }
 
-    /// Settles the clashes of refused rows. The events decide, since the other row may be late too.
+    /// Settles the clashes of refused rows. The events decide, since the other row may be delayed too.
     pub fn settle(&mut self) -> Result<(), Failure> {
         self.apply(Stored::new())?;
         for _ in 0..SETTLEMENTS_MAX {
             let mut rows = self.table.clone();
-            self.late.keys().for_each(|&key| schema::put(&mut rows, key, self.fold(key)));
-            let mut refused = self.late.keys().filter(|key| !self.locked.contains(key));
+            self.delayed.keys().for_each(|&key| schema::put(&mut rows, key, self.fold(key)));
+            let mut refused = self.delayed.keys().filter(|key| !self.locked.contains(key));
             let Some((key, (column, other))) = refused.find_map(|&key| Some((key, schema::clash(&rows, key)?))) else {
                 return Ok(());
             };
@@ -137,11 +137,11 @@ impl Site {
     }
 
     pub fn check(&self) -> Result<(), Failure> {
-        self.log.tell(|| format!("{:?}, late {:?}, locked {:?}", self.table, self.late.keys(), self.locked));
+        self.log.tell(|| format!("{:?}, late {:?}, locked {:?}", self.table, self.delayed.keys(), self.locked));
         if !schema::keeps_constraints(&self.table) {
             return Err(Failure::new(CONSTRAINTS_HOLD, format!("{:?}", self.table)));
         }
-        for key in (0..KEYS).filter(|key| !self.late.contains_key(key)) {
+        for key in (0..KEYS).filter(|key| !self.delayed.contains_key(key)) {
             let (shown, fold) = (self.table.get(&key), self.fold(key));
             if shown != fold.as_ref() {
                 let detail = format!("key {key} shows {shown:?} instead of {fold:?}");
@@ -152,8 +152,8 @@ impl Site {
     }
 
     pub fn check_at_rest(&self, other: &Site) -> Result<(), Failure> {
-        if !self.late.is_empty() {
-            return Err(Failure::new("no row stays late", format!("keys {:?}", self.late.keys())));
+        if !self.delayed.is_empty() {
+            return Err(Failure::new("no row stays late", format!("keys {:?}", self.delayed.keys())));
         }
         for key in 0..KEYS {
             let [ours, theirs] = [self, other].map(|site| (site.table.get(&key), site.conflicts(key)));

@@ -49,11 +49,11 @@ impl Site {
             let amount = schema::integer(&sum) - old.map_or(0, |old| schema::integer(&old[SUM]));
             data.insert(ADD.to_owned(), schema::object([(SUM, schema::from_integer(amount))]));
         }
-        let late_since = self.late.get(&key).and_then(|late| late.first());
-        if late_since.is_some() {
+        let delayed_since = self.delayed.get(&key).and_then(|delayed| delayed.first());
+        if delayed_since.is_some() {
             self.log.counts.hit("write to a late row");
         }
-        let meta = late_since.map(|mark| (LATE, Json::String(mark.hlc.to_string())));
+        let meta = delayed_since.map(|mark| (LATE, Json::String(mark.hlc.to_string())));
         Some(Draft { id: random.uuid(), key, kind, data: schema::object(data), meta })
     }
 

@@ -13,8 +13,9 @@ mod cutter;
 mod tables;
 mod walk;
 
-use gundb_core::forget::{DAY_MS, Log, NewEvent};
-use gundb_core::retention::{Blocker, ClosedHistory, CutTime, Cuts, Settings, late_events, uncovered};
+use gundb_core::log::{Log, NewEvent};
+use gundb_core::milliseconds::DAY_MS;
+use gundb_core::retention::{Blocker, ClosedHistory, CutTime, Cuts, Settings, stragglers, uncovered};
 use gundb_core::tracked::Cut;
 use gundb_core::{Hlc, StreamId};
 use gundb_trust::Keyring;
@@ -94,10 +95,10 @@ pub fn obstacle<T: Tables>(site: &T, stream: &str) -> Result<Option<Blocker>, T:
         if let Some(jump) = CutTime::read(log, stream)?.obstacle(site.now_ms()) {
             return Ok(Some(jump));
         }
-        if site.has_events_to_hide(stream)? || !late_events(log, StreamId::of_name(stream))?.is_empty() {
+        if site.has_events_to_hide(stream)? || !stragglers(log, StreamId::of_name(stream))?.is_empty() {
             return blocked("an order to forget is not carried out yet", "See gundb.forgotten and gundb.pending.");
         }
-        if !gundb_trust::late::review(&*site.keys()?)?.is_empty() {
+        if !gundb_trust::revoked_events::review(&*site.keys()?)?.is_empty() {
             return blocked("events of a revoked site are not reverted yet", "See the server's log.");
         }
         site.layout_obstacle(stream, |other| Ok(T::members(log)?.is_gone(other)))

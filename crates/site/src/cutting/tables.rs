@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::ops::Deref;
 
 use gundb_core::fold::Causality;
-use gundb_core::forget::NewEvent;
+use gundb_core::log::NewEvent;
 use gundb_core::retention::Blocker;
 use gundb_core::tracked::{Change, Cut, FirstValues, History};
 use gundb_core::{Clock, Hlc, SiteId};

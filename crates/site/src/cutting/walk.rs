@@ -6,8 +6,9 @@
 use std::collections::BTreeSet;
 
 use gundb_core::fold::Causality;
-use gundb_core::forget::NewEvent;
-use gundb_core::retention::{Cuts, Hole, RetainedLog, late_rows, uncovered};
+use gundb_core::hole::Hole;
+use gundb_core::log::NewEvent;
+use gundb_core::retention::{Cuts, RetainedLog, straggler_rows, uncovered};
 use gundb_core::tracked::{CARRIED, Carry, Change, Cut};
 use gundb_core::{Clock, Hlc, Json, StreamId};
 
@@ -153,5 +154,5 @@ pub(super) fn holes<T: Tables>(site: &T, stream: &str) -> Result<Vec<Hole>, T::E
 }
 
 fn has_forgotten_row<T: Tables>(site: &T, cut: &Cut) -> Result<bool, T::Error> {
-    Ok(site.in_snapshot(|| late_rows(&*site.log()?, cut.stream))?.iter().any(|dot| cut.knows(dot)))
+    Ok(site.in_snapshot(|| straggler_rows(&*site.log()?, cut.stream))?.iter().any(|dot| cut.knows(dot)))
 }

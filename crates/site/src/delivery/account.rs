@@ -4,8 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gundb_core::forget::DAY_MS;
 use gundb_core::members::acknowledged_by;
+use gundb_core::milliseconds::DAY_MS;
 use gundb_core::retention::RetainedLog;
 use gundb_core::{Clock, Dot, SiteId, StreamId};
 use gundb_trust::{Inviters, Keyring, revocation};
@@ -69,7 +69,7 @@ impl Account {
         let mut found = Vec::new();
         for name in streams {
             let counts = |it: &Shared| {
-                // A database copies its late events into scopes, and has a check for that.
+                // A database copies its holdovers into scopes, and has a check for that.
                 it.hub.is_none_or(|hub| !own.contains(&hub)) && !(it.kind == Kind::OldStream && peers.is_database)
             };
             found.extend(shared.find(&name)?.filter(counts).map(|it| (name, it)));

@@ -2,11 +2,11 @@
 //!
 //! A courier brings no refusal: a hub that has revoked a ship simply stops answering. So the ship counts its syncs.
 
-use gundb_core::forget::DAY_MS;
 use gundb_core::health::{Code, Problem};
+use gundb_core::milliseconds::DAY_MS;
 use gundb_core::report::Link;
 use gundb_core::retention::RetainedLog;
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::stream_name::SYSTEM_STREAM;
 use gundb_core::{Clock, StreamId, as_text, quantity};
 use serde::{Deserialize, Serialize};
 

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::SiteId;
-use gundb_core::forget::{Log, NewEvent};
+use gundb_core::log::{Log, NewEvent};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 

@@ -2,7 +2,7 @@
 //!
 //! No peer sends a site the events of its present run. So that run must end.
 
-use gundb_core::forget::Log;
+use gundb_core::log::Log;
 use gundb_core::{Clock, Dot};
 use gundb_trust::lost::given_up;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::stream_name::SYSTEM_STREAM;
 use gundb_core::{Clock, Dot, Hlc, Seq, StreamId, quantity};
 
 use super::Peers;

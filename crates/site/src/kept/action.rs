@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use gundb_core::fold::KeptRow;
-use gundb_core::forget::{Log, NewEvent};
-use gundb_core::retention::{KeptState, is_tracked};
-use gundb_core::sync::filter::system_stream;
+use gundb_core::kept_state::KeptState;
+use gundb_core::log::{Log, NewEvent};
+use gundb_core::retention::is_tracked;
+use gundb_core::stream_name::system_stream;
 use gundb_core::{Event, Json, Limits, SiteId, StreamId};
 use gundb_trust::signatures::new_hellos;
 use uuid::Uuid;

@@ -10,7 +10,7 @@
 //! | `ID mixed` | nothing; it exists once rows were computed under other upcasts or rules than the notes say |
 
 use gundb_core::fold::KeptRow;
-use gundb_core::retention::KeptState;
+use gundb_core::kept_state::KeptState;
 use gundb_core::upcast::Upcasts;
 use gundb_core::view::{View, decode_key};
 use uuid::Uuid;

@@ -6,9 +6,11 @@
 use std::collections::BTreeSet;
 
 use gundb_core::StreamId;
-use gundb_core::forget::{Keep, Log, Record, Request, requests, restored_id};
+use gundb_core::forget::{Keep, Record, Request, requests, restored_id};
+use gundb_core::kept_state::{KeptContent, KeptState};
+use gundb_core::log::Log;
 use gundb_core::members::restored_ms;
-use gundb_core::retention::{KeptContent, KeptState, RetainedLog};
+use gundb_core::retention::RetainedLog;
 use uuid::Uuid;
 
 use super::entries::of_site;
@@ -124,7 +126,7 @@ impl<B: Backend> Forgetting<'_, B> {
                 return Ok(());
             }
         } else if request.first.key.is_some() && self.kept.view.key.event_key().is_some() {
-            // No late event is dropped unnamed, so rows that come after the first look are of the key's new life.
+            // No straggler is dropped unnamed, so rows that come after the first look are of the key's new life.
             return if old.is_empty() { self.hide(request) } else { Ok(()) };
         }
         let is_first_look = old.is_empty();

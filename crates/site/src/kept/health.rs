@@ -1,8 +1,9 @@
 //! Warnings about all that kept state cannot follow. Each lasts until the owner accepts it, or discards the state.
 
 use gundb_core::health::{Code, Problem, Tool};
+use gundb_core::kept_state::{KeptContent, KeptState};
 use gundb_core::members::restored_ms;
-use gundb_core::retention::{KeptContent, KeptState, RetainedLog};
+use gundb_core::retention::RetainedLog;
 use gundb_core::{Clock, quantity};
 
 use super::forgetting::requests_of;

@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gundb_core::forget::Log;
 use gundb_core::health::{Code, Problem, Tool};
+use gundb_core::log::Log;
 use gundb_core::retention::{RetainedLog, Settings};
 use gundb_core::{Clock, Dot, SiteId, StreamId, as_text};
 use serde::{Deserialize, Serialize};

@@ -6,9 +6,11 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::fold::{EventPosition, FoldEvent, KeptRow, revert_id};
-use gundb_core::forget::Log;
-use gundb_core::retention::{KeptState, Removal, RetainedLog, late_events};
-use gundb_core::view::{EventView, Lookup, ReadEvent, Revert, RowEffect, original};
+use gundb_core::kept_state::KeptState;
+use gundb_core::log::Log;
+use gundb_core::path::EventView;
+use gundb_core::retention::{Removal, RetainedLog, stragglers};
+use gundb_core::view::{Lookup, ReadEvent, Revert, RowEffect, original};
 use gundb_core::{Dot, Event, Json, Limits, StreamId};
 use uuid::Uuid;
 
@@ -81,7 +83,7 @@ impl<'a> Settling<'a> {
         state.lacks_before = state.partial_before(log.holes(Some(stream))?.iter().filter(|hole| hole.is_taken()));
         let mut unfolded = site.unfolded(view)?;
         // Once such an event is dropped, no order could name it.
-        unfolded.refused.extend(late_events(log, stream)?);
+        unfolded.refused.extend(stragglers(log, stream)?);
         let (rows, done, dropped) = Default::default();
         Ok(Settling { view, stream, removals, unfolded, state, rows, done, dropped })
     }

@@ -1,6 +1,6 @@
 //! Pinned keys, lost and changed ones, and codes.
 
-use gundb_core::forget::DAY_MS;
+use gundb_core::milliseconds::DAY_MS;
 use gundb_trust::{AuthMethod, Claim, Code, Expected, PeerIdentity, Recipient, recipient, usual_terms};
 
 use crate::site::{Site, grant, says, terms};

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use gundb_core::fold::{REVERTED, revert_id};
-use gundb_core::forget::NewEvent;
+use gundb_core::log::NewEvent;
 use gundb_trust::arrears::Shown;
-use gundb_trust::{AuthMethod, Keyring, PeerIdentity, late, revocation};
+use gundb_trust::{AuthMethod, Keyring, PeerIdentity, revocation, revoked_events};
 use uuid::Uuid;
 
 use crate::site::{Site, grant, says, stream, terms};
@@ -50,15 +50,15 @@ fn late_events_are_reverted_and_can_be_brought_back() {
     assert!(not_heard(&hub).is_empty() && !clinic.take(&mut tablet, false));
     let counting = |site: &Site| [known, built_on, honest, stolen[0], stolen[2]].map(|id| site.counts(id));
     assert_eq!([counting(&hub), counting(&clinic)], [[true, true, false, false, false]; 2]);
-    assert_eq!(late::list(&hub, "tablet").unwrap().len(), 4);
+    assert_eq!(revoked_events::list(&hub, "tablet").unwrap().len(), 4);
     says(hub.health(&[]), "WARNING This site has got 4 events of tablet after revoking it.");
     says(clinic.health(&[]), "OK");
 
-    assert_eq!(hub.decide(|site| late::restore(site, "tablet", None, Some(&[honest]))), Ok(1));
+    assert_eq!(hub.decide(|site| revoked_events::restore(site, "tablet", None, Some(&[honest]))), Ok(1));
     hub.run_due();
     assert_eq!(counting(&hub), [true, true, true, false, false]);
     says(hub.health(&[]), "OK");
-    assert_eq!(hub.decide(|site| late::restore(site, "tablet", Some(0), None)), Ok(0));
+    assert_eq!(hub.decide(|site| revoked_events::restore(site, "tablet", Some(0), None)), Ok(0));
     says(clinic.decide(|site| revocation::withdraw(site, "tablet")).unwrap_err().told(), "Take it back at \"hub\"");
     hub.withdraw("tablet");
     meet(&mut hub, &mut clinic);
@@ -216,11 +216,14 @@ fn sites_agree_and_come_to_rest_whatever_happens_to_a_tablet() {
             rounds += 1;
             assert!(rounds < 5, "seed {seed}: the sites do not come to rest");
         }
-        let late: Vec<Uuid> =
-            late::list(&sites[0], "tablet").unwrap_or_default().iter().map(|late| late.event.id).collect();
+        let revoked: Vec<Uuid> = revoked_events::list(&sites[0], "tablet")
+            .unwrap_or_default()
+            .iter()
+            .map(|revoked| revoked.event.id)
+            .collect();
         written.retain(|id| sites[0].events.values().any(|event| event.id == *id));
         for id in written.iter().chain(&own) {
-            assert!(sites.iter().all(|site| site.counts(*id) != late.contains(id)), "seed {seed}: {id}");
+            assert!(sites.iter().all(|site| site.counts(*id) != revoked.contains(id)), "seed {seed}: {id}");
         }
     }
 }
@@ -262,6 +265,6 @@ fn event_whose_revert_has_a_taken_id_holds_up_no_other() {
     tablet.append(stream(), NewEvent { id: revert_id(&shielded), ..tablet.new_event() });
     assert!(clinic.take(&mut tablet, false));
     meet(&mut hub, &mut clinic);
-    let late = late::list(&hub, "tablet").unwrap();
-    assert!(!hub.counts(other) && late.iter().any(|late| late.event.id == shielded && !late.is_reverted));
+    let revoked = revoked_events::list(&hub, "tablet").unwrap();
+    assert!(!hub.counts(other) && revoked.iter().any(|revoked| revoked.event.id == shielded && !revoked.is_reverted));
 }

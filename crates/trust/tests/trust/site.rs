@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 
 use gundb_core::bundle::{WireLimits, encode_hello};
 use gundb_core::fold::{REVERTED, is_reverted};
-use gundb_core::forget::NewEvent;
-use gundb_core::sync::filter::{Filter, system_stream};
+use gundb_core::log::NewEvent;
+use gundb_core::stream_name::system_stream;
+use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::{Chain, Clock, Dot, Event, Hlc, Lane, Run, SiteId, StreamId};
 use gundb_trust::{
     Admitted, AuthMethod, Change, Claim, Code, DEFINITIONS_KEY, Decided, Denial, DenialKind, Expected, Fingerprint,
-    Invitation, Key, Keyring, PeerIdentity, Terms, Tool, late, legacy, revocation,
+    Invitation, Key, Keyring, PeerIdentity, Terms, Tool, legacy, revocation, revoked_events,
 };
 use uuid::Uuid;
 
@@ -193,7 +194,7 @@ impl Site {
     /// Does the work of the worker.
     pub fn run_due(&mut self) {
         self.decide(revocation::acknowledge).unwrap();
-        while let changes @ [_, ..] = late::review(self).unwrap().concat().as_slice() {
+        while let changes @ [_, ..] = revoked_events::review(self).unwrap().concat().as_slice() {
             self.apply(changes.to_vec());
         }
     }

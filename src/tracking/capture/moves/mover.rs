@@ -83,8 +83,8 @@ fn refusal(tracked: &Tracked) -> Result<Error> {
 }
 
 fn refuse_pending(Place { part, key }: &Place) -> Result<()> {
-    let may_be_late = shared::database()?.deferred(DeferredWork::TableRows).may_exist();
-    if !may_be_late || catalog::late_stamps(part.id(), [key.as_str()].into_iter())?.is_empty() {
+    let may_be_delayed = shared::database()?.deferred(DeferredWork::TableRows).may_exist();
+    if !may_be_delayed || catalog::delayed_row_stamps(part.id(), [key.as_str()].into_iter())?.is_empty() {
         return Ok(());
     }
     Err(refusal(part)?

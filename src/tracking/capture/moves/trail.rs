@@ -9,7 +9,7 @@ use crate::tracking::past::histories::{Histories, change, with_histories};
 use crate::tracking::scopes::streams::is_hub;
 use crate::tracking::table::declarations::own_sites;
 use crate::tracking::table::{Part, Tracked};
-use gundb_core::forget::DAY_MS;
+use gundb_core::milliseconds::DAY_MS;
 use gundb_core::tracked::{Action, Change, Departure, other_half};
 use gundb_core::{SiteId, StreamId};
 use std::cell::RefCell;

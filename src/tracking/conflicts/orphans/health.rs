@@ -5,8 +5,8 @@ use crate::error::Result;
 use crate::tracking::conflicts::orphans::links;
 use crate::tracking::scopes::strays;
 use crate::tracking::table::Tracked;
-use gundb_core::forget::DAY_MS;
 use gundb_core::health::{Code, Problem};
+use gundb_core::milliseconds::DAY_MS;
 use gundb_core::quantity;
 
 /// Returns the problems of a table. The caller is its owner.

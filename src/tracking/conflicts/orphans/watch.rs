@@ -20,7 +20,7 @@ const PAGES_AT_ONCE: u64 = 128;
 const WALK_EVERY: Duration = Duration::from_secs(86_400);
 /// The pause between two walks is at least this many times as long as the first has taken.
 const WALK_REST: u32 = 20;
-/// Interval at which orphans and late rows are looked at again, since they can change without news.
+/// Interval at which orphans and delayed rows are looked at again, since they can change without news.
 const LOOK_AGAIN: Duration = Duration::from_secs(10);
 
 /// The state of one link. A new worker begins with a walk.
@@ -32,7 +32,7 @@ pub struct Watch {
     checked: BTreeMap<String, Clock>,
     /// Streams with later events; None until all have been read once.
     news: Option<BTreeSet<String>>,
-    /// Keys of children that are orphans or late, and of parents that are late.
+    /// Keys of children that are orphans or delayed, and of parents that are delayed.
     children: BTreeSet<String>,
     parents: BTreeSet<String>,
     /// Orphans that are not among `children`, which only a walk can count.
@@ -195,7 +195,7 @@ impl Watch {
         let mut conditions = Vec::new();
         if let Some(child) = &child {
             conditions.extend(condition(child, |column| Some(column.name.clone()), &children)?);
-            self.children = late_among(child, &children)?;
+            self.children = delayed_among(child, &children)?;
         }
         if let Some(parent) = parent.as_ref().filter(|_| !parents.is_empty()) {
             let referring =
@@ -206,7 +206,7 @@ impl Watch {
             } else {
                 is_complete = false;
             }
-            self.parents = late_among(parent, &parents)?;
+            self.parents = delayed_among(parent, &parents)?;
         }
         let mut orphans = BTreeSet::new();
         for condition in conditions {
@@ -271,6 +271,6 @@ impl Watch {
 }
 
 /// Returns those of a table's keys whose rows do not show all their events yet.
-fn late_among(table: &Tracked, keys: &BTreeSet<String>) -> Result<BTreeSet<String>> {
-    Ok(catalog::late_stamps(table.table.into(), keys.iter().map(String::as_str))?.into_keys().collect())
+fn delayed_among(table: &Tracked, keys: &BTreeSet<String>) -> Result<BTreeSet<String>> {
+    Ok(catalog::delayed_row_stamps(table.table.into(), keys.iter().map(String::as_str))?.into_keys().collect())
 }

@@ -4,7 +4,7 @@ use crate::catalog::{self, LinkFilters, quote_literal};
 use crate::error::Result;
 use crate::replication::keyring;
 use crate::tracking::declare::schema::drift::list;
-use crate::tracking::scopes::gain::{late, old_stream, switch};
+use crate::tracking::scopes::gain::{holdovers, old_stream, switch};
 use crate::tracking::scopes::streams::is_hub;
 use crate::tracking::table::{Tracked, linked_streams};
 use gundb_core::health::{Code, Problem};
@@ -31,7 +31,7 @@ pub fn problems(group: &str, tables: &[Rc<Tracked>]) -> Result<Vec<Problem>> {
         due.extend(switch::is_due(tracked)?.then(|| tracked.stream.clone()));
         if tracked.declarations.gained().is_some() {
             readers.extend(catalog::readers_of(&tracked.stream)?);
-            held.extend((!late::held(tracked)?.is_empty()).then(|| tracked.stream.clone()));
+            held.extend((!holdovers::held(tracked)?.is_empty()).then(|| tracked.stream.clone()));
             gained.push(&**tracked);
         }
     }

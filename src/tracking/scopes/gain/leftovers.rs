@@ -52,7 +52,8 @@ fn tenures(family: &Family, key: &str, history: &History) -> Result<Vec<Tenure>>
     Ok(all)
 }
 
-/// Returns true if the author of a late child can have meant the row with this key, which has the referred values now.
+/// Returns true if the author of a holdover child can have meant the row with this key, which has the referred values
+/// now.
 pub fn is_meant(child: &Change, family: &Family, scope: &Part, key: &str, referred: &[String]) -> Result<bool> {
     let is_meant_in = |all: &Histories, key_there: &str| {
         for Tenure { from, .. } in

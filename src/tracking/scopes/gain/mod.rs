@@ -7,14 +7,14 @@
 //! |---|---|
 //! | `switch` | the hub's declaration, and each site's change to the scopes |
 //! | `first_rows`, `placement` | the rows with which the scopes begin; the scope for a row |
-//! | `late`, `search` | copies of the events that those rows lack; the scopes that have an event |
+//! | `holdovers`, `search` | copies of the events that those rows lack; the scopes that have an event |
 //! | `leftovers` | children of a former row, whose key a stranger has now |
 //! | `old_stream` | `drop_stream` and `revert` for an old stream |
 //! | `health` | sites, links and readers that still use the old stream |
 
 mod first_rows;
 pub mod health;
-mod late;
+mod holdovers;
 mod leftovers;
 pub mod old_stream;
 mod placement;

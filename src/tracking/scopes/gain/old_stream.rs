@@ -6,7 +6,7 @@ use crate::pg::scan::{EventScan, Visibility};
 use crate::pg::spi::{self, as_table_owner};
 use crate::tracking::past::forget::tracked_by;
 use crate::tracking::past::histories::with_histories;
-use crate::tracking::scopes::gain::late;
+use crate::tracking::scopes::gain::holdovers;
 use crate::tracking::scopes::gain::search::Search;
 use crate::tracking::scopes::streams::is_hub;
 use crate::tracking::table::{Part, Tracked, linked_streams};
@@ -39,19 +39,19 @@ pub fn has_yet_to_switch(tracked: &Tracked, site: SiteId) -> bool {
     tracked.declarations.lineage.origin_of(&site).is_some() && !tracked.declarations.switched.contains(&site)
 }
 
-/// Returns a peer whose late events this site may have to pass on.
+/// Returns a peer whose holdovers this site may have to pass on.
 pub fn unswitched_peer(tracked: &Tracked, links: &[LinkFilters]) -> Option<String> {
     let mut bringing = links.iter().filter(|link| link.brings(&tracked.stream));
     bringing.find(|link| link.site.is_some_and(|site| has_yet_to_switch(tracked, site))).map(|link| link.peer.clone())
 }
 
-/// Returns the number of late changes that have no copy here, and that no peer but their author is known to have.
+/// Returns the number of holdovers that have no copy here, and that no peer but their author is known to have.
 pub fn count_unsent(tracked: &Tracked) -> Result<u64> {
     let Some(gained) = tracked.declarations.gained() else { return Ok(0) };
     let (peers, mut count) = (spi::as_owner(catalog::held_by_peers)?, 0);
     let search = Search::among(tracked.parts()?.into_iter().map(|part| part.part).collect());
     with_histories(&tracked.with_part(Part::Own), Visibility::Latest, |old| {
-        late::held(tracked)?.iter().try_for_each(|Dot { site, stream, lane, .. }| {
+        holdovers::held(tracked)?.iter().try_for_each(|Dot { site, stream, lane, .. }| {
             let clocks = peers.iter().filter(|peer| peer.site != Some(site)).map(|peer| &peer.holds);
             let after = clocks.chain([&gained.covered]).map(|it| it.get(site, stream, lane)).max().unwrap_or(0);
             old.walk(EventScan::Lane { index: old.stream.primary_key, site, lane, after }, |event| {

@@ -45,13 +45,13 @@ impl Search {
         scopes.insert(0, part.clone());
     }
 
-    /// Takes note of the late ones among a table's orders to forget.
+    /// Takes note of the holdovers among a table's orders to forget.
     pub fn add_orders(&mut self, tracked: &Tracked, orders: &[Record]) -> Result<()> {
         let (stream, Some(gained)) = (StreamId::of_name(&tracked.stream), tracked.declarations.gained()) else {
             return Ok(());
         };
-        let late = orders.iter().filter(|order| order.dot.stream == stream && !gained.covered.covers(&order.dot));
-        let named = catalog::ids_named_by(stream, &late.map(|order| order.id).collect())?;
+        let holdovers = orders.iter().filter(|order| order.dot.stream == stream && !gained.covered.covers(&order.dot));
+        let named = catalog::ids_named_by(stream, &holdovers.map(|order| order.id).collect())?;
         self.restored.extend(named.into_iter().map(|id| (restored_id(&id), id)));
         Ok(())
     }

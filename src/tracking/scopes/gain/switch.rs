@@ -23,7 +23,7 @@ use crate::tracking::past::histories::with_histories;
 use crate::tracking::scopes::children::Family;
 use crate::tracking::scopes::choice::Choice;
 use crate::tracking::scopes::gain::placement::{if_valid, is_held};
-use crate::tracking::scopes::gain::{first_rows, late};
+use crate::tracking::scopes::gain::{first_rows, holdovers};
 use crate::tracking::scopes::{declare, strays, streams};
 use crate::tracking::table::declarations::{Declarations, Gained, Scoping};
 use crate::tracking::table::row_text::Content;
@@ -71,7 +71,7 @@ pub fn lock(tables: &[(Rc<Tracked>, bool)]) -> Result<()> {
 
 /// Gives scopes to a table that has been [locked](lock), at the hub.
 pub fn declare(table: Oid, choice: &Choice) -> Result<()> {
-    // Deliveries that were under way have met the locks, and left their rows late.
+    // Deliveries that were under way have met the locks, and left their rows delayed.
     merge::retry(table)?;
     trigger::write_all()?;
     let before = table::find(table)?.ok_or_else(|| internal("a tracked table is not tracked"))?;
@@ -81,12 +81,12 @@ pub fn declare(table: Oid, choice: &Choice) -> Result<()> {
     };
     let Some(origin) = before.declarations.origin else { return refuse("it has not joined the other sites yet") };
     obstacle(&before)?.map_or(Ok(()), |why| refuse(&why))?;
-    if !spi::with_latest_snapshot(|| catalog::late_row_keys(before.id()))?.is_empty() {
+    if !spi::with_latest_snapshot(|| catalog::delayed_row_keys(before.id()))?.is_empty() {
         return refuse(HAS_PENDING_ROWS);
     }
     let property = |name: &str| before.all_columns().find(|it| it.name == name).map_or(name, |it| &it.declared).into();
     let Some(scoping) = declare::scoping(table, origin, choice, property)? else { return Ok(()) };
-    let gained = Gained { covered: late::held(&before)?, at: run::next_stamp()? };
+    let gained = Gained { covered: holdovers::held(&before)?, at: run::next_stamp()? };
     let scoping = Scoping { gained: Some(gained.clone()), ..scoping };
     declare::declare(table, &before.stream, &scoping)?;
     let tracked = divide(&before, &scoping)?;
@@ -143,7 +143,7 @@ fn divide(before: &Tracked, scoping: &Scoping) -> Result<Rc<Tracked>> {
     create_triggers(&tracked)?;
     are_written()?;
     first_values::publish(&tracked, gundb_core::SiteId(scoping.origin), first_values::Proposals::new())?;
-    catalog::delete_late_rows(Some(table))?;
+    catalog::delete_delayed_rows(Some(table))?;
     catalog::clear_contested(Some(table))?;
     catalog::skip_search(table)?;
     first_values::reread(&tracked)
@@ -168,13 +168,13 @@ pub fn before_join(stream: &str, is_back: bool) -> Result<()> {
     if is_back || declarations.origin.is_none() { note_switch(stream, scoping) } else { Ok(()) }
 }
 
-/// Returns true if a table has yet to switch, or has late events to copy.
+/// Returns true if a table has yet to switch, or has holdovers to copy.
 pub fn is_due(tracked: &Tracked) -> Result<bool> {
     let has_gained = tracked.declarations.gained().is_some() && !tracked.is_blank();
-    Ok(tracked.declarations.gaining.is_some() || has_gained && !late::open_lanes(tracked)?.is_empty())
+    Ok(tracked.declarations.gaining.is_some() || has_gained && !holdovers::open_lanes(tracked)?.is_empty())
 }
 
-/// Switches the tables of a table's group, and copies their late events. Returns false if some of that must wait.
+/// Switches the tables of a table's group, and copies their holdovers. Returns false if some of that must wait.
 pub fn catch_up(one: &Tracked) -> Result<bool> {
     let group = one.declarations.declared_scoping().map(|it| &it.group);
     Ok(catalog::groups_after_backup()?.iter().all(|other| Some(other) != group) && catch_up_now(one)?)
@@ -218,8 +218,8 @@ fn warn_of_remade(tracked: &Tracked, returned: &[Part]) -> Result<()> {
     boundary::warning_with_hint(message, "Rows that were deleted or moved since then are there again. Look for them.")
 }
 
-fn copy(tracked: &Tracked) -> Result<late::Copied> {
-    as_table_owner(tracked.table, || spi::with_latest_snapshot(|| late::copy(tracked)))
+fn copy(tracked: &Tracked) -> Result<holdovers::Copied> {
+    as_table_owner(tracked.table, || spi::with_latest_snapshot(|| holdovers::copy(tracked)))
 }
 
 /// Makes a table's rows those of the scopes that this site holds.

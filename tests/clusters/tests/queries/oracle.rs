@@ -8,7 +8,8 @@ use super::generator::Generator;
 use super::templates::ZONES;
 use gundb_clusters::{Cluster, Postgres, Session, seed};
 use gundb_core::fold::{Contexts, EventPosition, Fold, FoldValue};
-use gundb_core::view::{Batch, ColumnType, Definition, EventView, Folder, ReadEvent, Settings, View, fold_events};
+use gundb_core::path::EventView;
+use gundb_core::view::{Batch, ColumnType, Definition, Folder, ReadEvent, Settings, View, fold_events};
 use gundb_core::{Datum, DatumType, Json, Limits, StreamId};
 use uuid::Uuid;
 

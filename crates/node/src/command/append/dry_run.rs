@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use gundb_core::view::{EventView, Misspellings, Reading, TypeSchemas, not_updated};
+use gundb_core::path::EventView;
+use gundb_core::view::Reading;
+use gundb_core::view_warnings::{Misspellings, TypeSchemas, not_updated};
 use gundb_core::{Hlc, Json, Limits, Schema, SiteId};
 use uuid::Uuid;
 

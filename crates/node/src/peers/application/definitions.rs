@@ -6,7 +6,7 @@ use crate::peers::application::messages::refusal;
 use crate::site::SiteReader;
 use crate::store::Edge;
 use crate::view::{self, Definition};
-use gundb_core::view::undefined_types;
+use gundb_core::view_warnings::undefined_types;
 use gundb_core::{StreamId, quantity};
 use gundb_transport::grpc::{Refusal, wire};
 use serde::de::IgnoredAny;

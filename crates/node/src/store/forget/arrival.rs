@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gundb_core::forget::{Log, LogMut, fill_in, is_order, is_shortened, learn};
+use gundb_core::forget::{LogMut, fill_in, is_order, is_shortened, learn};
+use gundb_core::log::Log;
 use gundb_core::{Event, StreamId, Transaction};
 
 use crate::error::Result;

@@ -4,10 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use gundb_core::bundle::decode_hello;
-use gundb_core::forget::{self, ForgetError, Log, LogMut, NewEvent, Record, Request};
+use gundb_core::forget::{self, ForgetError, LogMut, Record, Request};
+use gundb_core::hole::Hole;
+use gundb_core::kept_state::KeptState;
+use gundb_core::log::{Log, NewEvent};
 use gundb_core::members::{self, KnownSites, Members, Readers};
 use gundb_core::record::encode_event;
-use gundb_core::retention::{Hole, KeptState, RetainedLog};
+use gundb_core::retention::RetainedLog;
 use gundb_core::sync::message::Hello;
 use gundb_core::sync::transfer::Transfers;
 use gundb_core::tracked::Cut;

@@ -12,9 +12,9 @@ pub(super) mod request;
 
 use std::collections::BTreeSet;
 
-use gundb_core::forget::Log;
+use gundb_core::log::Log;
 use gundb_core::retention::{Final, RetentionError, Settings, gaps, is_group};
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::stream_name::SYSTEM_STREAM;
 use gundb_core::{Clock, Hlc, StreamId, StreamName};
 use gundb_site::retention::{self, NewSetting};
 

@@ -1,6 +1,6 @@
 //! The page Streams: their sizes, and the views and tables that show them.
 
-use gundb_core::restamp::duration_text;
+use gundb_core::milliseconds::duration_text;
 use maud::{Markup, html};
 
 use crate::error::Result;
@@ -31,7 +31,7 @@ pub struct Listed {
 impl Listed {
     pub fn read(site: &dyn Inspect) -> Result<Listed> {
         let mut streams = site.stream_sizes()?;
-        streams.retain(|stream| stream.name != gundb_core::sync::filter::SYSTEM_STREAM);
+        streams.retain(|stream| stream.name != gundb_core::stream_name::SYSTEM_STREAM);
         streams.sort_by(|a, b| natural_order(&a.name).cmp(&natural_order(&b.name)));
         let tables = match site.tables() {
             Err(error) if error.concerns_a_part() => None,

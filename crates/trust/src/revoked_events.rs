@@ -1,14 +1,15 @@
-//! Late events: those of a revoked site that no revocation names. Sites that had not heard have taken them and built on
-//! them, so they stay in the log, and each revoking site reverts them as they arrive.
+//! Revoked events: those of a revoked site that no revocation names. Sites that had not heard have taken them and built
+//! on them, so they stay in the log, and each revoking site reverts them as they arrive.
 //!
 //! Invariants: a site takes back only its own automatic reverts, and never overrules a person. No event of another site
-//! is reverted, even if a late one has its id.
+//! is reverted, even if a revoked one has its id.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::fold::{REVERTED, revert_id};
-use gundb_core::forget::{NewEvent, is_order};
-use gundb_core::sync::filter::system_stream;
+use gundb_core::forget::is_order;
+use gundb_core::log::NewEvent;
+use gundb_core::stream_name::system_stream;
 use gundb_core::tracked::CARRIED;
 use gundb_core::{Clock, Dot, Event, SiteId, StreamId, as_text};
 use serde::{Deserialize, Serialize};
@@ -40,9 +41,9 @@ struct Progress {
     reviewed: Clock,
 }
 
-/// A late event.
+/// A revoked event.
 #[derive(Debug, Clone)]
-pub struct Late {
+pub struct RevokedEvent {
     /// The event.
     pub event: Event,
     /// True if it is reverted.
@@ -116,15 +117,15 @@ impl<K: Keyring> Suspects<'_, K> {
     }
 
     /// Returns the state of an event, with the events that are its last revert.
-    fn state(&self, event: Event) -> Result<(Late, Vec<Event>), K::Error> {
-        let (mut late, mut last) = (Late { last: event.id, is_reverted: false, event }, Vec::new());
+    fn state(&self, event: Event) -> Result<(RevokedEvent, Vec<Event>), K::Error> {
+        let (mut revoked, mut last) = (RevokedEvent { last: event.id, is_reverted: false, event }, Vec::new());
         loop {
-            let mut reverts = self.keyring.events_of_id(late.event.dot.stream, revert_id(&late.last))?;
+            let mut reverts = self.keyring.events_of_id(revoked.event.dot.stream, revert_id(&revoked.last))?;
             reverts.retain(|revert| revert.kind == REVERTED);
             if reverts.is_empty() {
-                return Ok((late, last));
+                return Ok((revoked, last));
             }
-            (late.last, late.is_reverted, last) = (revert_id(&late.last), !late.is_reverted, reverts);
+            (revoked.last, revoked.is_reverted, last) = (revert_id(&revoked.last), !revoked.is_reverted, reverts);
         }
     }
 }
@@ -135,8 +136,8 @@ pub fn needs_review<K: Keyring>(keyring: &K) -> Result<bool, K::Error> {
     Ok(register.revocations.iter().chain(&register.withdrawn).any(|revocation| revocation.dot.site == register.own))
 }
 
-/// Reverts late events that have arrived, and takes back reverts that are no longer due. Returns the changes in groups,
-/// each of which may be a transaction of its own. Call it again until there are none.
+/// Reverts revoked events that have arrived, and takes back reverts that are no longer due. Returns the changes in
+/// groups, each of which may be a transaction of its own. Call it again until there are none.
 pub fn review<K: Keyring>(keyring: &K) -> Result<Vec<Vec<Change>>, K::Error> {
     let (register, mut groups) = (Register::read(keyring)?, Vec::new());
     // For each site, the events that this one can never have reverted.
@@ -158,20 +159,20 @@ pub fn review<K: Keyring>(keyring: &K) -> Result<Vec<Vec<Change>>, K::Error> {
             let mut reverts = BTreeMap::new();
             for dot in &dots {
                 reviewed.advance(dot);
-                let is_late = !register.stands(dot);
-                let root = if is_late { suspects.root(dot)? } else { former.root(dot)? };
+                let is_revoked = !register.stands(dot);
+                let root = if is_revoked { suspects.root(dot)? } else { former.root(dot)? };
                 // A carried row stands for the events of others.
                 let Some(root) = root.filter(|root| !is_order(root) && root.kind != CARRIED) else { continue };
-                let (late, last) = suspects.state(root)?;
+                let (revoked, last) = suspects.state(root)?;
                 let is_automatic = |revert: &Event| meta(revert).revoked_site.is_some();
-                let is_due = match (is_late, late.is_reverted) {
+                let is_due = match (is_revoked, revoked.is_reverted) {
                     (true, false) => last.iter().all(|revert| revert.dot.site == site || is_automatic(revert)),
                     (false, true) => last.iter().any(|revert| revert.dot.site == register.own && is_automatic(revert)),
                     _ => false,
                 };
                 // A thief may have given that id to another event. Then this one stays, and is listed.
-                if is_due && keyring.events_of_id(stream, revert_id(&late.last))?.is_empty() {
-                    reverts.insert(late.last, revert(&late.event, late.last, Some(site)));
+                if is_due && keyring.events_of_id(stream, revert_id(&revoked.last))?.is_empty() {
+                    reverts.insert(revoked.last, revert(&revoked.event, revoked.last, Some(site)));
                 }
             }
             if !dots.is_empty() {
@@ -184,8 +185,8 @@ pub fn review<K: Keyring>(keyring: &K) -> Result<Vec<Vec<Change>>, K::Error> {
     Ok(groups)
 }
 
-/// Returns the late events of a revoked site, in total order.
-pub fn list<K: Keyring>(keyring: &K, name: &str) -> Result<Vec<Late>, K::Error> {
+/// Returns the revoked events, in total order.
+pub fn list<K: Keyring>(keyring: &K, name: &str) -> Result<Vec<RevokedEvent>, K::Error> {
     let register = Register::read(keyring)?;
     let site = register.find(keyring, name)?;
     let named = register.in_force(site).map(|one| one.data.holds.clone()).reduce(|a, b| a.join(&b));
@@ -207,7 +208,7 @@ fn judged_note(site: SiteId) -> String {
     format!("judged/{site}")
 }
 
-/// Returns the number of a site's late events that have arrived since the last call of [`restore`].
+/// Returns the number of a site's revoked events that have arrived since the last call of [`restore`].
 pub(crate) fn unjudged<K: Keyring>(keyring: &K, register: &Register, site: SiteId) -> Result<u64, K::Error> {
     let judged = read_note::<_, Progress>(keyring, &judged_note(site))?.unwrap_or_default().reviewed;
     let known = register.in_force(site).fold(judged, |known, one| known.join(&one.data.holds));
@@ -215,26 +216,28 @@ pub(crate) fn unjudged<K: Keyring>(keyring: &K, register: &Register, site: SiteI
     Ok(heads.map(|head| head.seq.saturating_sub(known.get(site, head.stream, head.lane))).sum())
 }
 
-/// Brings late events back: all, those with a time before `before_ms`, or those with these ids. Returns their number.
-/// The others count as judged too.
+/// Brings revoked events back: all, those with a time before `before_ms`, or those with these ids. Returns their
+/// number. The others count as judged too.
 pub fn restore<K: Keyring>(keyring: &K, name: &str, before_ms: Option<u64>, ids: Option<&[Uuid]>) -> Decided<u64, K> {
-    let mut late = list(keyring, name)?;
+    let mut listed = list(keyring, name)?;
     if let Some(ids) = ids {
         let (wanted, known): (BTreeSet<_>, BTreeSet<_>) =
-            (ids.iter().collect(), late.iter().map(|one| one.event.id).collect());
+            (ids.iter().collect(), listed.iter().map(|one| one.event.id).collect());
         if let Some(id) = ids.iter().find(|id| !known.contains(id)) {
             let why = format!("the revocation of \"{name}\" does not concern an event with id {id}");
             return Err(Denial::new(DenialKind::NotFound, why).into());
         }
-        late.retain(|late| wanted.contains(&late.event.id));
+        listed.retain(|revoked| wanted.contains(&revoked.event.id));
     }
-    late.retain(|late| late.is_reverted && before_ms.is_none_or(|before_ms| late.event.hlc.millis() < before_ms));
+    listed.retain(|revoked| {
+        revoked.is_reverted && before_ms.is_none_or(|before_ms| revoked.event.hlc.millis() < before_ms)
+    });
     let mut reverts = BTreeMap::<StreamId, Vec<NewEvent>>::new();
-    for late in &late {
-        reverts.entry(late.event.dot.stream).or_default().push(revert(&late.event, late.last, None));
+    for revoked in &listed {
+        reverts.entry(revoked.event.dot.stream).or_default().push(revert(&revoked.event, revoked.last, None));
     }
     let site = Register::read(keyring)?.find(keyring, name)?;
     let judged = Progress { named: None, reviewed: keyring.clock()?.of_site(site) };
     let reverts = reverts.into_iter().map(|(stream, reverts)| Change::Revert(stream, reverts));
-    Ok((late.len() as u64, reverts.chain([Change::Note(judged_note(site), Some(json(&judged)))]).collect()))
+    Ok((listed.len() as u64, reverts.chain([Change::Note(judged_note(site), Some(json(&judged)))]).collect()))
 }

@@ -1,4 +1,4 @@
-//! Late rows: rows of tracked tables that do not show all of their events yet (`gundb.table_late`).
+//! Delayed rows: rows of tracked tables that do not show all of their events yet (`gundb.table_late`).
 
 use crate::catalog::query::{Query};
 use crate::catalog::argument::{dots, hlcs, int8s, texts};
@@ -17,10 +17,10 @@ const LATEST: Query = Query::owner(Mode::Latest).needs(Feature::SharedTables);
 
 /// The first event that a row lacks.
 #[derive(Clone)]
-pub struct Lateness {
+pub struct RowDelay {
     pub hlc: Hlc,
     pub dot: Dot,
-    /// Time since which the row is late; None for now.
+    /// Time since which the row is delayed; None for now.
     pub since: Option<pg_sys::TimestampTz>,
     pub tries: u64,
     /// The event in each lane from which on the row lacks all, if it lacks no others. Only a transaction that has the
@@ -28,22 +28,22 @@ pub struct Lateness {
     pub lacks: Option<Clock>,
 }
 
-impl Lateness {
-    pub fn new(hlc: Hlc, dot: Dot) -> Lateness {
-        Lateness { hlc, dot, since: None, tries: 0, lacks: None }
+impl RowDelay {
+    pub fn new(hlc: Hlc, dot: Dot) -> RowDelay {
+        RowDelay { hlc, dot, since: None, tries: 0, lacks: None }
     }
 }
 
 /// Records late rows. A key may have several entries, so that nobody waits for another's.
-pub fn insert_late_rows(table: Oid, rows: &[(String, Lateness, AttemptError)]) -> Result<()> {
+pub fn insert_delayed_rows(table: Oid, rows: &[(String, RowDelay, AttemptError)]) -> Result<()> {
     let lacks = Vec::from_iter(rows.iter().map(|(_, late, _)| late.lacks.as_ref().map(Clock::to_string)));
     let args = [
         arg::oid(table),
         texts(rows.iter().map(|(key, ..)| Some(key.as_str()))),
-        hlcs(rows.iter().map(|(_, late, _)| Some(late.hlc)))?,
-        dots(rows.iter().map(|(_, late, _)| &late.dot))?,
-        arg::array(pg_sys::TIMESTAMPTZOID, rows.iter().map(|(_, late, _)| late.since.map(Datum::from))),
-        int8s(rows.iter().map(|(_, late, _)| late.tries)),
+        hlcs(rows.iter().map(|(_, delayed, _)| Some(delayed.hlc)))?,
+        dots(rows.iter().map(|(_, delayed, _)| &delayed.dot))?,
+        arg::array(pg_sys::TIMESTAMPTZOID, rows.iter().map(|(_, delayed, _)| delayed.since.map(Datum::from))),
+        int8s(rows.iter().map(|(_, delayed, _)| delayed.tries)),
         texts(rows.iter().map(|(.., why)| Some(why.reason.as_str()))),
         texts(rows.iter().map(|(.., why)| Some(why.sqlstate.as_str()))),
         texts(lacks.iter().map(Option::as_deref)),
@@ -59,7 +59,7 @@ pub fn insert_late_rows(table: Oid, rows: &[(String, Lateness, AttemptError)]) -
 }
 
 /// Removes the entries of these keys, and returns the earliest of each. A row with several may lack any event.
-pub fn take_late_rows<'a>(part: PartId, keys: impl Iterator<Item = &'a str>) -> Result<BTreeMap<String, Lateness>> {
+pub fn take_delayed_rows<'a>(part: PartId, keys: impl Iterator<Item = &'a str>) -> Result<BTreeMap<String, RowDelay>> {
     let lacks = if Feature::LateRowLacks.is_installed() {
         "CASE count(*) OVER (PARTITION BY key) WHEN 1 THEN lacks END"
     } else {
@@ -71,15 +71,15 @@ pub fn take_late_rows<'a>(part: PartId, keys: impl Iterator<Item = &'a str>) -> 
     );
     let entry = |row: Row| {
         let lacks = row.clock(6).ok().flatten();
-        let late =
-            Lateness { hlc: row.hlc(2)?, dot: row.dot(3)?, since: row.int8(4), tries: row.int4(5)? as u64, lacks };
-        Some((row.text(1)?, late))
+        let delayed =
+            RowDelay { hlc: row.hlc(2)?, dot: row.dot(3)?, since: row.int8(4), tries: row.int4(5)? as u64, lacks };
+        Some((row.text(1)?, delayed))
     };
     LATEST.collect(statement, &[arg::oid(part.table), texts(keys.map(Some)), part.scope_arg()], entry)
 }
 
-/// Returns those of these keys that are late, each with the stamp of the first event that its row lacks.
-pub fn late_stamps<'a>(part: PartId, keys: impl Iterator<Item = &'a str>) -> Result<BTreeMap<String, Hlc>> {
+/// Returns those of these keys that are delayed, each with the stamp of the first event that its row lacks.
+pub fn delayed_row_stamps<'a>(part: PartId, keys: impl Iterator<Item = &'a str>) -> Result<BTreeMap<String, Hlc>> {
     let statement = "SELECT DISTINCT ON (key) key, hlc FROM gundb.table_late
                       WHERE relation = $1 AND key = ANY ($2) AND coalesce(gundb.stream_of(dot) = $3, true) ORDER BY key, hlc";
     let stamps = LATEST.rows(statement, &[arg::oid(part.table), texts(keys.map(Some)), part.scope_arg()], |row| {
@@ -88,27 +88,27 @@ pub fn late_stamps<'a>(part: PartId, keys: impl Iterator<Item = &'a str>) -> Res
     Ok(stamps.into_iter().collect())
 }
 
-/// Returns the keys of a table that are late by the active snapshot.
-pub fn late_row_keys(part: PartId) -> Result<Vec<String>> {
+/// Returns the keys of a table that are delayed by the active snapshot.
+pub fn delayed_row_keys(part: PartId) -> Result<Vec<String>> {
     let statement =
         "SELECT DISTINCT key FROM gundb.table_late WHERE relation = $1 AND coalesce(gundb.stream_of(dot) = $2, true)";
     READ.rows(statement, &[arg::oid(part.table), part.scope_arg()], |row| row.text(1))
 }
 
-/// Returns true if, by the active snapshot, a table has a row that is late for another reason than a lock.
+/// Returns true if, by the active snapshot, a table has a row that is delayed for another reason than a lock.
 pub fn has_failed_rows(table: Oid) -> Result<bool> {
     let statement = "SELECT FROM gundb.table_late WHERE relation = $1 AND sqlstate <> '55P03' LIMIT 1";
     Ok(READ.count(statement, &[arg::oid(table)])? > 0)
 }
 
-/// Returns the streams in which a table has late rows.
-pub fn late_streams(table: Oid) -> Result<Vec<StreamId>> {
+/// Returns the streams in which a table has delayed rows.
+pub fn delayed_row_streams(table: Oid) -> Result<Vec<StreamId>> {
     let statement = "SELECT DISTINCT gundb.stream_of(dot) FROM gundb.table_late WHERE relation = $1";
     LATEST.rows(statement, &[arg::oid(table)], |row| row.stream(1))
 }
 
 /// Removes the entries of a stream that is dropped.
-pub fn delete_late_rows_in(stream: StreamId) -> Result<()> {
+pub fn delete_delayed_rows_in(stream: StreamId) -> Result<()> {
     let statement = "DELETE FROM gundb.table_late WHERE gundb.stream_of(dot) = $1";
     LATEST.run(statement, &[arg::stream(stream)])
 }
@@ -133,20 +133,20 @@ pub fn due_row_keys(part: PartId, is_apart: bool) -> Result<Vec<String>> {
     LATEST.rows(statement, &args, |row| row.text(1))
 }
 
-/// Makes all late rows of a table due. The caller holds the lock for writing them.
-pub fn hasten_late_rows(table: Oid) -> Result<()> {
+/// Makes all delayed rows of a table due. The caller holds the lock for writing them.
+pub fn hasten_delayed_rows(table: Oid) -> Result<()> {
     let statement = "UPDATE gundb.table_late SET tries = 0 WHERE relation = $1 AND tries > 0";
     LATEST.run(statement, &[arg::oid(table)])
 }
 
 /// Removes the entries of one table, or of all.
-pub fn delete_late_rows(table: Option<Oid>) -> Result<()> {
+pub fn delete_delayed_rows(table: Option<Oid>) -> Result<()> {
     let statement = "DELETE FROM gundb.table_late WHERE relation = coalesce($1, relation::oid)";
     LATEST.run(statement, &[arg::oid_or_null(table)])
 }
 
 /// Returns the tables with late rows.
-pub fn late_tables() -> Result<Vec<Oid>> {
+pub fn delayed_row_tables() -> Result<Vec<Oid>> {
     LATEST.rows("SELECT DISTINCT relation::oid FROM gundb.table_late", &[], |row| row.oid(1))
 }
 

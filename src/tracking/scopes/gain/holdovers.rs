@@ -1,4 +1,4 @@
-//! Copies the *late* events of an old stream into scopes: those that the first rows do not stand for.
+//! Copies the *holdovers* of an old stream into scopes: those that the first rows do not stand for.
 //!
 //! Must hold: a copy has the id of its original, so it counts once, however many sites make it. Other sites copy what
 //! they can, so that their own writes stay visible; the hub copies or lists everything.
@@ -28,8 +28,8 @@ use gundb_core::json::Object;
 use gundb_core::tracked::holdover::{ChildFacts, Fate, Holdover, Reference, ScopedRows, child_fate};
 use gundb_core::tracked::old_stream::{Parent, parent_of};
 use gundb_core::tracked::{AUTHOR, Action, BECAME, Change, LATE, SEEN, WAS, Write};
-use gundb_core::view::ignored::Ignored;
 use gundb_core::{Clock, Dot, Json, StreamId};
+use gundb_core::view_warnings::ignored::Ignored;
 use pgrx::PgMemoryContexts;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -48,7 +48,7 @@ pub fn open_lanes(tracked: &Tracked) -> Result<Vec<Dot>> {
     Ok(held(tracked)?.difference(&copied).iter().map(last).collect())
 }
 
-/// Copies the late events that are new, as the table's owner. Those of a parent must be copied first.
+/// Copies the holdovers that are new, as the table's owner. Those of a parent must be copied first.
 pub fn copy(tracked: &Tracked) -> Result<Copied> {
     let (until, lanes) = (held(tracked)?, open_lanes(tracked)?);
     if tracked.declarations.gained().is_none() || lanes.is_empty() {

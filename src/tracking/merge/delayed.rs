@@ -1,4 +1,5 @@
-//! Further attempts at late rows. Clashes are settled here, so in a later transaction than the one that brought them.
+//! Further attempts at delayed rows. Clashes are settled here, so in a later transaction than the one that brought
+//! them.
 
 use crate::catalog;
 use crate::error::Result;
@@ -23,16 +24,16 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Maximum rounds in one transaction. A row that gives way may clash with its earlier value, which takes another.
 const ROUNDS_MAX: usize = 32;
 
-/// Tries the late rows of a table that are due, unless the table is locked.
+/// Tries the delayed rows of a table that are due, unless the table is locked.
 pub fn retry_due(table: Oid) -> Result<()> {
     if !batch::try_lock(table)? {
         return Ok(());
     }
-    let Some(tracked) = table::find(table)? else { return catalog::delete_late_rows(Some(table)) };
+    let Some(tracked) = table::find(table)? else { return catalog::delete_delayed_rows(Some(table)) };
     let origin = tracked.declarations.origin;
     let is_apart = origin.is_none() || tracked.declarations.origins().any(|other| Some(other) != origin);
     let mut due = Vec::new();
-    for part in late_parts(&tracked)? {
+    for part in delayed_parts(&tracked)? {
         if partition::try_lock(part.stream_table()?, pg_sys::RowExclusiveLock) {
             due.push((catalog::due_row_keys(part.id(), is_apart)?, part));
         }
@@ -46,11 +47,11 @@ pub fn retry_displaced(table: Oid) -> Result<()> {
         return Ok(());
     }
     let Some(tracked) = table::find(table)? else { return Ok(()) };
-    let due = late_parts(&tracked)?.into_iter().map(|part| Ok((catalog::due_row_keys(part.id(), true)?, part)));
+    let due = delayed_parts(&tracked)?.into_iter().map(|part| Ok((catalog::due_row_keys(part.id(), true)?, part)));
     across_parts(&due.collect::<Result<Vec<_>>>()?)
 }
 
-/// Tries late rows of several parts, which may wait for each other's keys and unique values. Settles no clash.
+/// Tries delayed rows of several parts, which may wait for each other's keys and unique values. Settles no clash.
 fn across_parts(parts: &[(Vec<String>, Tracked)]) -> Result<()> {
     let try_keys = |part: &Tracked, keys: Vec<String>| {
         with_histories(part, Visibility::Latest, |histories| {
@@ -86,11 +87,11 @@ fn across_parts(parts: &[(Vec<String>, Tracked)]) -> Result<()> {
     if keys.is_empty() || attempt(LockTimeout::Short, swap)?.is_err() {
         return Ok(());
     }
-    // That ends their entries among the late rows.
+    // That ends their entries among the delayed rows.
     blocked.iter().try_for_each(|(part, rows)| try_keys(part, rows.keys().cloned().collect()).map(drop))
 }
 
-/// Tries these late rows, and settles their clashes.
+/// Tries these delayed rows, and settles their clashes.
 fn write_parts(parts: &[(Vec<String>, Tracked)]) -> Result<()> {
     if parts.iter().filter(|(keys, _)| !keys.is_empty()).count() > 1 {
         across_parts(parts)?;
@@ -99,28 +100,28 @@ fn write_parts(parts: &[(Vec<String>, Tracked)]) -> Result<()> {
     own_values::restore(parts.first().map(|(_, part)| part.table).as_slice())
 }
 
-fn late_parts(tracked: &Tracked) -> Result<Vec<Tracked>> {
+fn delayed_parts(tracked: &Tracked) -> Result<Vec<Tracked>> {
     if tracked.is_divided() {
         // Such entries are made without a look at the table, while that is locked.
-        catalog::delete_late_rows_in(StreamId::of_name(&tracked.stream))?;
+        catalog::delete_delayed_rows_in(StreamId::of_name(&tracked.stream))?;
     }
-    tracked.parts_among(|| catalog::late_streams(tracked.table).map(Some))
+    tracked.parts_among(|| catalog::delayed_row_streams(tracked.table).map(Some))
 }
 
-/// Tries all late rows of a table, and returns how many are no longer late. The transaction has no changes of the table
-/// that are not events yet.
+/// Tries all delayed rows of a table, and returns how many are no longer delayed. The transaction has no changes of the
+/// table that are not events yet.
 pub fn retry(table: Oid) -> Result<usize> {
-    let late = |part| spi::with_latest_snapshot(|| catalog::late_row_keys(part));
-    if late(table.into())?.is_empty() {
+    let delayed = |part| spi::with_latest_snapshot(|| catalog::delayed_row_keys(part));
+    if delayed(table.into())?.is_empty() {
         return Ok(0);
     }
     catalog::lock(table, pg_sys::RowExclusiveLock)?;
     advisory::lock_rows(table, pg_sys::ExclusiveLock)?;
     let Some(tracked) = table::find(table)? else { return Ok(0) };
-    let before = late(table.into())?.len();
-    let parts = late_parts(&tracked)?.into_iter().map(|part| Ok((late(part.id())?, part)));
+    let before = delayed(table.into())?.len();
+    let parts = delayed_parts(&tracked)?.into_iter().map(|part| Ok((delayed(part.id())?, part)));
     write_parts(&parts.collect::<Result<Vec<_>>>()?)?;
-    Ok(before.saturating_sub(late(table.into())?.len()))
+    Ok(before.saturating_sub(delayed(table.into())?.len()))
 }
 
 fn write(tracked: &Tracked, keys: &[String]) -> Result<()> {
