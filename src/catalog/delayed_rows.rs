@@ -34,9 +34,9 @@ impl RowDelay {
     }
 }
 
-/// Records late rows. A key may have several entries, so that nobody waits for another's.
+/// Records delayed rows. A key may have several entries, so that nobody waits for another's.
 pub fn insert_delayed_rows(table: Oid, rows: &[(String, RowDelay, AttemptError)]) -> Result<()> {
-    let lacks = Vec::from_iter(rows.iter().map(|(_, late, _)| late.lacks.as_ref().map(Clock::to_string)));
+    let lacks = Vec::from_iter(rows.iter().map(|(_, delayed, _)| delayed.lacks.as_ref().map(Clock::to_string)));
     let args = [
         arg::oid(table),
         texts(rows.iter().map(|(key, ..)| Some(key.as_str()))),
@@ -49,7 +49,7 @@ pub fn insert_delayed_rows(table: Oid, rows: &[(String, RowDelay, AttemptError)]
         texts(lacks.iter().map(Option::as_deref)),
     ];
     let (column, value) =
-        if Feature::LateRowLacks.is_installed() { (", lacks", ", l.lacks::gundb.clock") } else { ("", "") };
+        if Feature::DelayedRowLacks.is_installed() { (", lacks", ", l.lacks::gundb.clock") } else { ("", "") };
     let statement = format!(
         "INSERT INTO gundb.table_late (relation, key, hlc, dot, since, tries, reason, sqlstate{column})
          SELECT $1, l.key, l.hlc, l.dot, coalesce(l.since, now()), l.tries, l.reason, l.sqlstate{value}
@@ -60,7 +60,7 @@ pub fn insert_delayed_rows(table: Oid, rows: &[(String, RowDelay, AttemptError)]
 
 /// Removes the entries of these keys, and returns the earliest of each. A row with several may lack any event.
 pub fn take_delayed_rows<'a>(part: PartId, keys: impl Iterator<Item = &'a str>) -> Result<BTreeMap<String, RowDelay>> {
-    let lacks = if Feature::LateRowLacks.is_installed() {
+    let lacks = if Feature::DelayedRowLacks.is_installed() {
         "CASE count(*) OVER (PARTITION BY key) WHEN 1 THEN lacks END"
     } else {
         "NULL"
@@ -145,7 +145,7 @@ pub fn delete_delayed_rows(table: Option<Oid>) -> Result<()> {
     LATEST.run(statement, &[arg::oid_or_null(table)])
 }
 
-/// Returns the tables with late rows.
+/// Returns the tables with delayed rows.
 pub fn delayed_row_tables() -> Result<Vec<Oid>> {
     LATEST.rows("SELECT DISTINCT relation::oid FROM gundb.table_late", &[], |row| row.oid(1))
 }

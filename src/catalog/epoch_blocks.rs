@@ -39,7 +39,7 @@ pub(super) fn packed_epochs(wanted: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>
                                                   ORDER BY n.number DESC LIMIT 1) AS number
                    FROM unnest($1, $2, $3) AS w (site, run, number)) AS wanted
            JOIN gundb.epoch_block b ON b.site = wanted.site AND b.run = wanted.run AND b.number = wanted.number";
- Query::owner(Mode::Read).with_rows(statement, || epoch_args(wanted), ALL_ROWS, |rows| find_in_blocks(rows, wanted)))
+ Query::owner(Mode::Read).with_rows(statement, || epoch_args(wanted), ALL_ROWS, |rows| find_in_blocks(rows, wanted))
 }
 
 fn find_in_blocks(rows: &Rows, wanted: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>> {

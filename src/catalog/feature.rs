@@ -88,7 +88,7 @@ pub enum Feature {
     /// The stamp from which a contested key may have conflicts.
     ContestedSince,
     /// The clock of the events that a late row lacks.
-    LateRowLacks,
+    DelayedRowLacks,
     /// Tables that gain scopes.
     OldStreams,
     /// Losses of tracked tables, counts of orphans, accepted breaches of rules, and the first place, since 0.6.0.
@@ -137,7 +137,7 @@ impl Feature {
             Feature::DroppedCounts => has_table(c"dropped_key"),
             Feature::EpochBaselines => has_table(c"epoch_baseline"),
             Feature::ContestedSince => has_column(c"contested", c"since"),
-            Feature::LateRowLacks => has_column(c"table_late", c"lacks"),
+            Feature::DelayedRowLacks => has_column(c"table_late", c"lacks"),
             Feature::OldStreams => has_table(c"old_stream"),
             Feature::Losses => has_table(c"losses_watched"),
         }

@@ -55,8 +55,6 @@ pub fn follow_row_security(history: Oid, table: Oid) -> Result<()> {
                 (shows && is_only_policy, format!("ALTER TABLE {label} DISABLE ROW LEVEL SECURITY")),
             ];
             Query::owner(Mode::Write).run_all_once(statements.iter().filter(|(is_due, _)| *is_due).map(|(_, statement)| statement))
-})
-    })
 }
 
 /// Runs before CREATE POLICY. Drops gundb's policy if the statement creates that one: a dump has it too, and enables

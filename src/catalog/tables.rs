@@ -51,7 +51,6 @@ pub fn qualified_name_of(as_table: Option<&str>, otherwise: &str) -> Result<Qual
  if !exists { return Err(Error::new(b"3F000", format!("schema \"{schema}\" does not exist")).into()); }
  if !may_create { return Err(super::denied_schema(&schema)?); }
  Ok(QualifiedName { schema, table })
-})
 }
 
 /// Returns the table at a place, if there is one.

@@ -137,7 +137,6 @@ pub fn create_track_triggers(table: Oid, stream_table: Oid, arguments: &[String]
             ),
         ])
 }
-}
 
 /// Changes the arguments of the trigger that tracks a table.
 pub fn replace_track_arguments(table: Oid, arguments: &[String]) -> Result<()> {

@@ -50,8 +50,6 @@ pub fn create_view_table(view: &View, stream: &str, place: &super::QualifiedName
             ];
             Query::owner(Mode::Write).run_all_once(statements.into_iter().chain(key_statements(&view.key, &table)))?;
 hand_over(&table, caller)
-})
-    })
 }
 
 /// Returns those of the columns that are NULL in every row.
