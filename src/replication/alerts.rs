@@ -41,10 +41,11 @@ pub fn renew() -> Result<KeptAlerts> {
 }
 
 /// Returns whether the costly checks are due within some time. None unless they are slow, and reports are being made.
-pub fn are_slow_checks_due(within: Duration) -> Result<Option<bool>> {
-    let (callers, now_ms) = (*shared::database()?.callers.lock(), run::now_ms());
+pub fn are_slow_checks_due(mine: &shared::DatabaseSlot, within: Duration) -> Option<bool> {
+    let callers = *mine.callers.lock();
+    let now_ms = run::now_ms();
     let are_wanted = callers.are_checks_slow && now_ms.abs_diff(callers.reported_ms) < AT_REST_MS;
-    Ok(are_wanted.then(kept).flatten().map(|kept| kept.is_due(now_ms + within.as_millis() as u64)))
+    are_wanted.then(kept).flatten().map(|kept| kept.is_due(now_ms + within.as_millis() as u64))
 }
 
 fn findings(is_chosen: fn(Check) -> bool) -> Result<Vec<Finding>> {

@@ -1,12 +1,13 @@
 //! The worker's duties for the sites that dial this one. Their backends run only when they are called.
 
+use crate::worker::schedule::{Chore, Pass};
+use crate::state::shared::DatabaseSlot;
 use crate::catalog;
 use crate::error::Result;
 use crate::log::run;
 use crate::pg::activity;
 use crate::replication::store::DatabaseStore;
 use crate::state::listeners::{self, Audience};
-use crate::state::shared;
 use crate::worker::chore::chore;
 use gundb_replication::reports::{AT_REST_MS, EVERY_MS, Reporter};
 use std::time::{Duration, Instant};
@@ -25,28 +26,8 @@ impl Callers {
         Callers { due: now, report_due: now }
     }
 
-    /// Does the work that is due. Returns the time until the next look; None at a site that nobody has dialled.
-    pub fn run_due(&mut self, mine: &shared::DatabaseSlot) -> Result<Option<Duration>> {
-        let now = Instant::now();
-        if now < self.due {
-            return Ok(Some(self.due - now));
-        }
-        let callers = *mine.callers.lock();
-        if !callers.exist {
-            return Ok(None);
-        }
-        if callers.asked_ms.is_some_and(|asked_ms| run::now_ms().abs_diff(asked_ms) < 4 * AT_REST_MS) {
-            self.announce_reports(mine, now)?;
-        }
-        if activity::is_server_stopping() {
-            chore("end the sessions of peers", catalog::terminate_last_callers)?;
-        }
-        self.due = now + PAUSE;
-        Ok(Some(PAUSE))
-    }
-
     /// Tells the callers if a report has changed, so that they need not keep asking.
-    fn announce_reports(&mut self, mine: &shared::DatabaseSlot, now: Instant) -> Result<()> {
+    fn announce_reports(&mut self, mine: &DatabaseSlot, now: Instant) -> Result<()> {
         if self.report_due <= now {
             chore("make a report", || DatabaseStore::default().own_report())?;
             // A hub of hundreds spends at most a hundredth of its time on this.
@@ -56,6 +37,24 @@ impl Callers {
         if have_news {
             listeners::wake(&Audience::Reports);
         }
+        Ok(())
+    }
+}
+
+impl Chore for Callers {
+    fn next_at(&self, mine: &DatabaseSlot) -> Option<Instant> {
+        mine.callers.lock().exist.then_some(self.due)
+    }
+
+    fn run(&mut self, pass: &mut Pass) -> Result<()> {
+        let asked_ms = pass.mine.callers.lock().asked_ms;
+        if asked_ms.is_some_and(|asked_ms| run::now_ms().abs_diff(asked_ms) < 4 * AT_REST_MS) {
+            self.announce_reports(pass.mine, pass.now)?;
+        }
+        if activity::is_server_stopping() {
+            chore("end the sessions of peers", catalog::terminate_last_callers)?;
+        }
+        self.due = pass.now + PAUSE;
         Ok(())
     }
 }

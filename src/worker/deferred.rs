@@ -3,6 +3,7 @@
 //! Must hold: deferred work is done within a minute after the obstacle has gone, and checking for it takes at most half
 //! of the worker's time.
 
+use crate::worker::schedule::{Chore, Pass};
 use crate::error::{Failure, Result};
 use crate::state::deferred::DeferredWork;
 use crate::state::shared::DatabaseSlot;
@@ -38,36 +39,10 @@ impl Deferred {
         }
     }
 
-    /// Schedules a check soon after a commit; at once after definitions, since events may be about to need a table.
-    pub fn news(&mut self, mine: &DatabaseSlot, now: Instant, has_definitions: bool) {
-        if has_definitions {
-            // Views can also become outdated by this site's definitions, or by an update of the extension.
-            let flag = mine.deferred(DeferredWork::MissingTables);
-            flag.begin();
-            flag.end();
-        }
-        let soon = if has_definitions && self.took < AFTER_NEWS { now } else { now + self.took.max(AFTER_NEWS) };
-        self.next = Some(self.next.map_or(soon, |next| next.min(soon)));
-    }
-
-    /// Does the deferred work that is possible now, if a check is due.
-    pub fn run_due(&mut self, mine: &DatabaseSlot) -> Result<()> {
-        let started = Instant::now();
-        if self.next.is_none_or(|next| next > started) {
-            return Ok(());
-        }
-        let is_table_made = self.look(mine)?;
-        // A rebuild is no measure for the cost of the next check.
-        self.took = started.elapsed().saturating_sub(core::mem::take(&mut self.views.took));
-        // The next transaction that waited for a table may declare another stream, for which further transactions wait.
-        let pause = if is_table_made { Duration::ZERO } else { self.took.max(LOOK_EVERY) };
-        self.next = may_be(mine).then(|| Instant::now() + pause);
-        Ok(())
-    }
-
     /// Tries each kind of work in a transaction of its own, to hold locks only briefly. Returns whether a table was
     /// created.
-    fn look(&mut self, mine: &DatabaseSlot) -> Result<bool> {
+    fn look(&mut self, pass: &mut Pass) -> Result<bool> {
+        let mine = pass.mine;
         // During a restore, streams may seem to lack tables that are yet to be restored.
         if may_be(mine) && transaction(catalog::is_being_restored)? {
             return Ok(false);
@@ -81,7 +56,7 @@ impl Deferred {
         })?;
         mine.deferred(DeferredWork::ViewUpdates).check(|| Ok(here()? && transaction(view::apply_all_deferred)?))?;
         mine.deferred(DeferredWork::StagedTransactions).check(|| Ok(here()? && self.retry_staged()?))?;
-        mine.deferred(DeferredWork::TableRows).check(super::tables::retry_delayed_rows)?;
+        mine.deferred(DeferredWork::TableRows).check(|| super::tables::retry_delayed_rows(&mut pass.touched))?;
         transaction(replication::open_kept)?;
         Ok(is_table_made)
     }
@@ -97,10 +72,40 @@ impl Deferred {
         }
         Ok(left.is_any)
     }
+}
 
-    /// Returns the time until the next check.
-    pub fn wakes_in(&self, now: Instant) -> Option<Duration> {
-        self.next.map(|next| next.saturating_duration_since(now))
+impl Chore for Deferred {
+    /// Schedules a check soon after a commit; at once after definitions, since events may be about to need a table.
+    fn news(&mut self, pass: &Pass) -> Result<()> {
+        if pass.commits.is_none() {
+            return Ok(());
+        }
+        let has_definitions = pass.has_definitions();
+        if has_definitions {
+            // Views can also become outdated by this site's definitions, or by an update of the extension.
+            let flag = pass.mine.deferred(DeferredWork::MissingTables);
+            flag.begin();
+            flag.end();
+        }
+        let pause = if has_definitions && self.took < AFTER_NEWS { Duration::ZERO } else { self.took.max(AFTER_NEWS) };
+        let soon = pass.now + pause;
+        self.next = Some(self.next.map_or(soon, |next| next.min(soon)));
+        Ok(())
+    }
+
+    fn next_at(&self, _: &DatabaseSlot) -> Option<Instant> {
+        self.next
+    }
+
+    fn run(&mut self, pass: &mut Pass) -> Result<()> {
+        let is_table_made = self.look(pass)?;
+        let ended = Instant::now();
+        // A rebuild is no measure for the cost of the next check.
+        self.took = (ended - pass.now).saturating_sub(core::mem::take(&mut self.views.took));
+        // The next transaction that waited for a table may declare another stream, for which further transactions wait.
+        let pause = if is_table_made { Duration::ZERO } else { self.took.max(LOOK_EVERY) };
+        self.next = may_be(pass.mine).then_some(ended + pause);
+        Ok(())
     }
 }
 

@@ -1,13 +1,14 @@
 //! Schedule for packing epochs. Runs with enough rows to fill whole blocks are packed often, those with few rows
 //! rarely. Old epochs are thinned along with the latter.
 
+use crate::worker::schedule::{Chore, Pass};
+use crate::state::shared::DatabaseSlot;
 use crate::catalog;
 use crate::error::Result;
 use crate::log::{epoch, run};
 use crate::worker::chore::chore;
 use gundb_core::Hlc;
 use gundb_core::epochs::hourly_before;
-use gundb_site::Timer;
 use std::time::{Duration, Instant};
 
 /// Intervals between searches for runs with many rows, and for runs with at least some.
@@ -24,21 +25,23 @@ pub struct Packing {
 }
 
 impl Packing {
-    pub fn new() -> Packing {
-        let now = Instant::now();
+    pub fn new(now: Instant) -> Packing {
         Packing { at: now, some_at: now }
     }
+}
 
-    /// Packs a few epochs if it is time to. Returns the time until the next attempt.
-    pub fn run_due(&mut self) -> Result<Duration> {
-        let begun = Instant::now();
-        if self.at <= begun {
-            self.pack(begun)?;
-        }
-        Ok(self.at.saturating_duration_since(begun))
+impl Chore for Packing {
+    fn next_at(&self, _: &DatabaseSlot) -> Option<Instant> {
+        Some(self.at)
     }
 
-    fn pack(&mut self, begun: Instant) -> Result<()> {
+    /// A large backlog takes at most a fifth of the time, as after an update from a release that packed nothing.
+    fn rest(&self) -> u32 {
+ 4
+ }
+
+    fn run(&mut self, pass: &mut Pass) -> Result<()> {
+        let begun = pass.now;
         let is_seldom = self.some_at <= begun;
         let rows_min = if is_seldom { SOME } else { MANY };
         let hourly_before = Hlc::new(hourly_before(run::now_ms()), 0).unwrap_or(Hlc::MIN);
@@ -47,8 +50,7 @@ impl Packing {
             None => Ok(false),
         })?;
         match packed {
-            // A large backlog takes at most a fifth of the time, as after an update from a release that packed nothing.
-            Some(true) => self.at = Instant::now() + Timer::rest(begun.elapsed(), 4),
+            Some(true) => {}
             Some(false) => {
                 self.at = begun + EVERY;
                 if is_seldom {

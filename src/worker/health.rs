@@ -3,28 +3,41 @@
 //!
 //! Unsafe: background workers.
 
+use crate::worker::schedule::{Chore, Pass};
+use crate::state::shared::DatabaseSlot;
 use crate::error::Result;
 use crate::replication::alerts;
 use crate::worker::child::{self, Child};
 use crate::worker::chore::chore;
 use pgrx::pg_sys::{Datum, Oid};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// Time by which the process is ahead of the reports.
 const LEAD: Duration = Duration::from_secs(1);
 
-#[derive(Default)]
-pub struct HealthChecks(Option<Child>);
+pub struct HealthChecks {
+    look_at: Instant,
+    checker: Option<Child>,
+}
 
 impl HealthChecks {
-    /// Starts the process if it is time to. Returns the time until the next look.
-    pub fn run_due(&mut self) -> Result<Option<Duration>> {
-        self.0.take_if(|checker| !checker.is_running() && checker.begun.elapsed() > LEAD);
-        let Some(are_due) = alerts::are_slow_checks_due(LEAD)? else { return Ok(None) };
-        if are_due && self.0.is_none() {
-            self.0 = Child::start("gundb health", "gundb_health_main", Oid::INVALID);
+    pub fn new(now: Instant) -> HealthChecks {
+        HealthChecks { look_at: now, checker: None }
+    }
+}
+
+impl Chore for HealthChecks {
+    fn next_at(&self, mine: &DatabaseSlot) -> Option<Instant> {
+        alerts::are_slow_checks_due(mine, LEAD).map(|_| self.look_at)
+    }
+
+    fn run(&mut self, pass: &mut Pass) -> Result<()> {
+        self.checker.take_if(|checker| !checker.is_running() && checker.begun.elapsed() > LEAD);
+        if self.checker.is_none() && alerts::are_slow_checks_due(pass.mine, LEAD) == Some(true) {
+            self.checker = Child::start("gundb health", "gundb_health_main", Oid::INVALID);
         }
-        Ok(Some(LEAD / 2))
+        self.look_at = pass.now + LEAD / 2;
+        Ok(())
     }
 }
 

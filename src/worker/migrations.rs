@@ -1,5 +1,7 @@
 //! Schedule for the steps of the schema: starts their process, lets the events pass that wait for them, and reports.
 
+use crate::worker::schedule::{Chore, Pass};
+use crate::state::shared::DatabaseSlot;
 use crate::apply;
 use crate::catalog::{self, OutstandingStep, SchemaNote, StepFailure};
 use crate::error::Result;
@@ -12,11 +14,11 @@ use crate::worker::child::Child;
 use crate::worker::chore::chore;
 use crate::worker::transaction::transaction;
 use gundb_core::retry::Backoff;
-use gundb_core::stream_name::{SCHEMA_STREAM, SYSTEM_STREAM};
+use gundb_core::stream_name::SCHEMA_STREAM;
 use std::time::{Duration, Instant};
 
 /// Time between a definition and the next look, and after a look that has failed.
-pub const SOON: Duration = Duration::from_millis(500);
+const SOON: Duration = Duration::from_millis(500);
 /// Interval between looks while the site is not done. Roles and tables change without an event.
 const WHILE_OPEN: Duration = Duration::from_secs(5);
 const WHILE_DONE: Duration = Duration::from_secs(600);
@@ -30,7 +32,8 @@ const ATTEMPTS_MAX: u32 = 3;
 pub struct Migrations {
     /// None while the site has nothing to do with steps.
     look_at: Option<Instant>,
-    peers_generation: Option<u32>,
+    /// Time until which the look is put off, since a hello may tell of events that a step must wait for.
+    held_until: Option<Instant>,
     current: Option<Attempts>,
 }
 
@@ -58,31 +61,36 @@ struct Look {
     pause: Option<Duration>,
 }
 
-impl Migrations {
-    pub fn news(&mut self, now: Instant, streams: &[String]) {
-        if streams.iter().any(|name| name == SCHEMA_STREAM) {
+impl Chore for Migrations {
+    fn news(&mut self, pass: &Pass) -> Result<()> {
+        let now = pass.now;
+        let has_ended = self.current.as_mut().is_some_and(Attempts::has_just_ended);
+        if has_ended || pass.are_peers_changed || pass.streams().iter().any(|name| name == SCHEMA_STREAM) {
             self.look_at = Some(now);
-        } else if streams.iter().any(|name| name == SYSTEM_STREAM) {
+        } else if pass.has_definitions() {
             // It may be the report of a first follower.
             self.look_at = Some(self.look_at.map_or(now + SOON, |at| at.min(now + SOON)));
         }
+        self.held_until = pass.peers.has_new_hello().then_some(now + SOON);
+        Ok(())
     }
 
-    /// Returns the time until the next look.
-    pub fn run_due(&mut self, now: Instant, peers_generation: u32) -> Result<Option<Duration>> {
-        let has_ended = self.current.as_mut().is_some_and(Attempts::has_just_ended);
-        let has_changed = self.peers_generation.replace(peers_generation) != Some(peers_generation);
-        if has_ended || has_changed || self.look_at.is_some_and(|at| at <= now) {
-            let ended = self.current.as_ref().and_then(Attempts::failure);
-            let is_running = self.current.as_ref().is_some_and(|it| it.child.is_some());
-            self.look_at = match chore("follow the schema", || look(ended, is_running))? {
-                Some(look) => self.act(look)?,
-                None => Some(Instant::now() + SOON),
-            };
-        }
-        Ok(self.look_at.map(|at| at.saturating_duration_since(Instant::now())))
+    fn next_at(&self, _: &DatabaseSlot) -> Option<Instant> {
+        self.held_until.or(self.look_at)
     }
 
+    fn run(&mut self, pass: &mut Pass) -> Result<()> {
+        let ended = self.current.as_ref().and_then(Attempts::failure);
+        let is_running = self.current.as_ref().is_some_and(|it| it.child.is_some());
+        self.look_at = match chore("follow the schema", || look(ended, is_running))? {
+            Some(look) => self.act(look)?,
+            None => Some(pass.now + SOON),
+        };
+        Ok(())
+    }
+}
+
+impl Migrations {
     /// Returns the time of the next look.
     fn act(&mut self, Look { job, has_failure, is_lifted, may_start, pause }: Look) -> Result<Option<Instant>> {
         if is_lifted {

@@ -9,6 +9,7 @@
 //! | file | contents |
 //! |---|---|
 //! | `event_loop` | event loop: waits for the latch, the network, a timeout or a shutdown request |
+//! | `schedule` | the list of chores, and their turns |
 //! | `notices` | NOTIFY |
 //! | `deferred` | deferred work and its retries |
 //! | `tables` | delayed rows and blocks of keys of tracked tables |
@@ -26,6 +27,7 @@
 //! | `violations` | protocol violations of peers |
 //! | `epochs` | schedule for packing epochs |
 //! | `reviews` | schedule for reviewing the keys with conflicts |
+//! | `orphans` | schedule for the search for orphans in large tables |
 //! | `rules` | the process that checks declared rules, and its schedule |
 //! | `migrations`, `migrator` | schedule for the steps of the schema; the process that runs them |
 //! | `health` | the process that checks a large site's health for its reports, and its schedule |
@@ -54,6 +56,7 @@ mod peers;
 mod probes;
 mod reviews;
 mod rules;
+mod schedule;
 mod self_check;
 mod store;
 mod tables;
@@ -70,9 +73,8 @@ use crate::state::shared::{self, DatabaseSlot};
 use crate::state::stream;
 use crate::{catalog, replication};
 use core::ffi::CStr;
-use deferred::Deferred;
+use schedule::{Commits, Pass, Schedule};
 use gundb_core::Hlc;
-use gundb_core::stream_name::SYSTEM_STREAM;
 use notices::Notices;
 use peers::Peers;
 use pgrx::PgLogLevel;
@@ -180,19 +182,13 @@ fn is_wanted(database: Oid) -> Result<bool> {
 
 /// Works until told to stop. Returns true if the extension was dropped.
 fn work(mine: &DatabaseSlot) -> Result<bool> {
-    let (mut peers, mut notices, mut deferred) = (Peers::default(), Notices::default(), Deferred::new(Instant::now()));
-    let (mut packing, mut key_blocks) = (epochs::Packing::new(), tables::KeyBlocks::default());
-    let mut upkeep = upkeep::Upkeep::new(Instant::now());
-    let (mut reviews, mut self_check) = (reviews::Reviews::new(), self_check::SelfCheck::new());
-    let mut health = health::HealthChecks::default();
-    let mut rules = rules::RuleChecks::new(Instant::now());
-    let mut orphans = orphans::Orphans::new(Instant::now());
-    let mut probes = probes::Probes::default();
-    let mut callers = callers::Callers::new(Instant::now());
-    let mut waiting_tables = waiting_tables::WaitingTables::default();
-    let mut migrations = migrations::Migrations::default();
+    let mut peers = Peers::default();
+    let mut notices = Notices::default();
+    let mut tell_at = Instant::now();
+    let mut chores = Schedule::new(tell_at);
+    let mut peers_generation = None;
     // Commits wake nobody while there is no worker, and the previous worker may have ended with unsent news.
-    let (mut is_first, mut tell_at) = (true, Instant::now());
+    let mut is_first = true;
     let (mut pace, mut has_waited) = (TELL_EVERY, false);
     loop {
         // An append of the worker's would end the restore, with half of the data loaded.
@@ -203,12 +199,14 @@ fn work(mine: &DatabaseSlot) -> Result<bool> {
         }
         activity::report_active(chore::EXCHANGING);
         let now = Instant::now();
+        let mut commits = None;
         if is_first || mine.is_called() && now >= tell_at {
-            let Some(News { streams, is_anew, pushed_to }) = transaction(|| collect_news(mine, is_first))? else {
+            commits = transaction(|| collect_news(mine, is_first))?;
+            let Some(Commits { streams, is_anew, pushed_to }) = &commits else {
                 return Ok(true);
             };
             is_first = false;
-            notices.add_streams(&streams, pushed_to);
+            notices.add_streams(streams, *pushed_to);
             notices.send()?;
             pace = if has_waited { (pace + TELL_STEP).min(TELL_EVERY_BUSY) } else { TELL_EVERY };
             let interval = now.elapsed() + (now.elapsed() * 4).clamp(pace, TELL_EVERY_MAX);
@@ -216,51 +214,32 @@ fn work(mine: &DatabaseSlot) -> Result<bool> {
             tell_at = if now > tell_at + TELL_EVERY_MAX { now - TELL_EVERY_MAX } else { tell_at } + interval;
             // SAFETY: a condition variable in shared memory.
             unsafe { pg_sys::ConditionVariableBroadcast(mine.waiters()) };
-            if is_anew {
-                key_blocks.look_anew();
+            if *is_anew {
                 peers.look_anew();
                 peers.news_here(None)?;
             } else if !streams.is_empty() {
-                peers.news_here(Some(&streams))?;
+                peers.news_here(Some(streams))?;
             }
-            key_blocks.news(now, &streams);
-            waiting_tables.news(now, &streams);
-            migrations.news(now, &streams);
-            upkeep.news(&streams);
-            orphans.news(now, &streams);
-            deferred.news(mine, now, streams.iter().any(|name| name == SYSTEM_STREAM));
         }
-        // A hello may tell of events that a step must wait for.
-        let steps_in = if peers.has_new_hello() {
-            Some(migrations::SOON)
-        } else {
-            migrations.run_due(now, mine.peers_generation())?
-        };
-        deferred.run_due(mine)?;
-        let tables_in = waiting_tables.run_due(mine.peers_generation())?;
-        let keys_in = key_blocks.run_due(mine.peers_generation())?;
-        let touched = key_blocks.take_touched();
-        reviews.news(now, &touched.streams);
-        rules.news(!touched.streams.is_empty(), touched.has_options);
-        if !touched.streams.is_empty() {
-            orphans.tables_touched();
-        }
-        upkeep.run_due(mine)?;
-        let tidy_in = packing.run_due()?.min(reviews.run_due()?).min(self_check.run_due()?).min(rules.run_due(now)?);
-        let tidy_in = tidy_in.min(orphans.run_due()?);
-        let probes_in = probes.run_due(mine.peers_generation(), &mut peers, &mut notices)?;
-        let callers_in = callers.run_due(mine)?;
+        let generation = mine.peers_generation();
+        chores.run_due(&mut Pass {
+            mine,
+            now: Instant::now(),
+            commits: commits.as_ref(),
+            are_peers_changed: peers_generation.replace(generation) != Some(generation),
+            touched: tables::Touched::default(),
+            peers: &mut peers,
+            notices: &mut notices,
+        })?;
         let more = peers.run_due(mine, &mut notices, || mine.is_called() && Instant::now() >= tell_at)?;
         notices.send()?;
         let now = Instant::now();
         let tell = mine.is_called().then(|| tell_at.saturating_duration_since(now));
         has_waited = tell.is_some();
         let figures = event_loop::report_figures()?;
-        let own = [more.then_some(Duration::ZERO), tell, steps_in, deferred.wakes_in(now), notices.wakes_in()];
-        let wakes =
-            own.into_iter().chain([peers.wakes_in(now), figures, keys_in, Some(upkeep.wakes_in(now)), Some(tidy_in)]);
-        let wakes = wakes.chain([tables_in, callers_in, Some(probes_in), health.run_due()?]);
-        if !event_loop::wait(wakes.flatten().min(), peers.descriptor())? {
+        let chore = chores.next_at(mine).map(|at| at.saturating_duration_since(now));
+        let wakes = [more.then_some(Duration::ZERO), tell, chore, notices.wakes_in(), peers.wakes_in(now), figures];
+        if !event_loop::wait(wakes.into_iter().flatten().min(), peers.descriptor())? {
             return Ok(false);
         }
     }
@@ -298,18 +277,8 @@ fn is_at_home() -> Result<bool> {
     Ok(true)
 }
 
-/// Commits since the worker last looked.
-struct News {
-    /// Streams that have new events.
-    streams: Vec<String>,
-    /// True if the worker has just started or the extension was created again. Then `streams` lists all streams.
-    is_anew: bool,
-    /// The backend to which a peer has pushed all these events, if it is only one.
-    pushed_to: Option<i32>,
-}
-
 /// Returns the commits since the last call, or none if the extension was dropped.
-fn collect_news(mine: &DatabaseSlot, is_first: bool) -> Result<Option<News>> {
+fn collect_news(mine: &DatabaseSlot, is_first: bool) -> Result<Option<Commits>> {
     let mut is_anew = is_first;
     if mine.take_extension_changed() {
         is_anew = true;
@@ -336,5 +305,5 @@ fn collect_news(mine: &DatabaseSlot, is_first: bool) -> Result<Option<News>> {
             run::move_mark(mine, hlc)?;
         }
     }
-    Ok(Some(News { streams, is_anew, pushed_to: pushed_to.filter(|_| !is_all) }))
+    Ok(Some(Commits { streams, is_anew, pushed_to: pushed_to.filter(|_| !is_all) }))
 }

@@ -1,10 +1,11 @@
 //! Schedule for the [review](crate::review) of contested keys.
 
+use crate::worker::schedule::{Chore, Pass};
+use crate::state::shared::DatabaseSlot;
 use crate::error::Result;
 use crate::review::Review;
 use crate::worker::chore::chore;
 use gundb_core::stream_name::SYSTEM_STREAM;
-use gundb_site::Timer;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
@@ -16,14 +17,11 @@ const FIRST: Duration = Duration::from_secs(120);
 const SEARCH_AGAIN: Duration = Duration::from_secs(2);
 /// Pause after a count that has failed.
 const RETRY_AFTER: Duration = Duration::from_secs(2);
-/// The pause after a step is this many times as long as the step.
-const REST: u32 = 9;
 
 pub struct Reviews {
-    /// Times of the next review of everything, of the next count, and of the end of the rest after a step.
+    /// Times of the next review of everything, and of the next count.
     at: Instant,
     count_at: Option<Instant>,
-    rested: Instant,
     /// Time before which no review is brought forward for tables that lack their search.
     search_at: Instant,
     search_pause: Duration,
@@ -32,48 +30,52 @@ pub struct Reviews {
     /// The review of everything and the count, if they are under way. They take turns.
     under_way: [Option<Review>; 2],
     is_counting: bool,
+    stepped: Instant,
 }
 
 impl Reviews {
-    pub fn new() -> Reviews {
-        let (now, streams) = (Instant::now(), BTreeSet::new());
+    pub fn new(now: Instant) -> Reviews {
         Reviews {
             at: now + FIRST,
             count_at: None,
-            rested: now,
             search_at: now,
             search_pause: SEARCH_AGAIN,
-            streams,
+            streams: BTreeSet::new(),
             under_way: [None, None],
             is_counting: false,
+            stepped: now,
         }
     }
 
     /// Schedules a count in the tables of these streams. The system stream stands for all.
-    pub fn news(&mut self, at: Instant, streams: &[String]) {
+    fn count_at(&mut self, at: Instant, streams: &[String]) {
         for stream in streams {
             self.count_at.get_or_insert(at);
             self.streams.insert(stream.clone());
         }
     }
+}
 
-    /// Takes a step if it is time to. Returns the time until the next.
-    pub fn run_due(&mut self) -> Result<Duration> {
-        let begun = Instant::now();
-        if self.next_at() <= begun {
-            self.step(begun)?;
-            self.rested = Instant::now() + Timer::rest(begun.elapsed(), REST);
-        }
-        Ok(self.next_at().saturating_duration_since(Instant::now()))
+impl Chore for Reviews {
+    fn news(&mut self, pass: &Pass) -> Result<()> {
+        self.count_at(pass.now, &pass.touched.streams);
+        Ok(())
     }
 
-    fn next_at(&self) -> Instant {
+    fn next_at(&self, _: &DatabaseSlot) -> Option<Instant> {
         let due = self.count_at.map_or(self.at, |at| at.min(self.at));
-        if self.under_way.iter().any(Option::is_some) { self.rested } else { due.max(self.rested) }
+        Some(if self.under_way.iter().any(Option::is_some) { self.stepped } else { due })
     }
 
-    fn step(&mut self, now: Instant) -> Result<()> {
-        let ([whole, count], mut has_failed) = (&mut self.under_way, false);
+    fn rest(&self) -> u32 {
+ 9
+ }
+
+    fn run(&mut self, pass: &mut Pass) -> Result<()> {
+        let now = pass.now;
+        self.stepped = now;
+        let [whole, count] = &mut self.under_way;
+        let mut has_failed = false;
         if whole.is_some() || self.at <= now {
             self.at = now + EVERY;
             *whole = whole.take().map_or_else(|| chore(WHAT, Review::begin), |review| Ok(Some(review)))?;
@@ -98,7 +100,7 @@ impl Reviews {
         }
         next.take_if(|review| review.is_done());
         if has_failed {
-            self.news(now + RETRY_AFTER, &[SYSTEM_STREAM.to_owned()]);
+            self.count_at(now + RETRY_AFTER, &[SYSTEM_STREAM.to_owned()]);
         }
         Ok(())
     }

@@ -3,6 +3,8 @@
 //!
 //! Unsafe: background workers, timeouts.
 
+use crate::worker::schedule::{Chore, Pass};
+use crate::state::shared::DatabaseSlot;
 use crate::catalog::{self, Rule};
 use crate::error::{Result, state};
 use crate::log::run;
@@ -53,37 +55,40 @@ impl RuleChecks {
     pub fn new(now: Instant) -> RuleChecks {
         RuleChecks { look_at: now + LOOK_EVERY, rested: now, has_rules: false, has_news: false, checker: None }
     }
+}
 
+impl Chore for RuleChecks {
     /// Schedules a check after tracked tables have got events, or a look after they may have got rules.
-    pub fn news(&mut self, has_events: bool, may_have_rules: bool) {
+    fn news(&mut self, pass: &Pass) -> Result<()> {
+        let has_events = !pass.touched.streams.is_empty();
         self.has_news |= has_events;
-        if may_have_rules || has_events && self.has_rules {
-            self.look_at = self.look_at.min(Instant::now() + SOON);
+        if pass.touched.has_options || has_events && self.has_rules {
+            self.look_at = self.look_at.min(pass.now + SOON);
         }
+        if let Some(checker) = self.checker.take_if(|checker| !checker.is_running()) {
+            self.rested = pass.now + (checker.begun.elapsed() * REST).min(Duration::from_millis(DAY_MS));
+        }
+        Ok(())
     }
 
-    /// Starts a check if it is time to. Returns the time until the next look.
-    pub fn run_due(&mut self, now: Instant) -> Result<Duration> {
-        if let Some(checker) = &self.checker {
-            if checker.is_running() {
-                return Ok(SOON);
-            }
-            self.rested = now + (checker.begun.elapsed() * REST).min(Duration::from_millis(DAY_MS));
-            self.checker = None;
-        }
-        if self.look_at.max(self.rested) <= now {
-            let all = chore("look for rules to check", catalog::table_rules)?;
-            self.has_rules = all.as_ref().is_none_or(|all| !all.is_empty());
-            let is_due = all.as_ref().is_none_or(|all| all.iter().any(|rule| self.has_news || is_due(rule)));
-            let has_failed =
-                all.iter().flatten().any(|rule| rule.obstacle.is_some()) && now >= self.rested + LOOK_EVERY / 2;
-            self.checker = all
-                .filter(|_| is_due || has_failed)
-                .and_then(|_| Child::start("gundb rules", "gundb_rules_main", Oid::INVALID));
-            self.has_news &= self.has_rules && self.checker.is_none();
-            self.look_at = now + if is_due { RETRY_AFTER } else { LOOK_EVERY };
-        }
-        Ok(self.look_at.max(self.rested).saturating_duration_since(now))
+    /// The end of the process wakes the worker.
+    fn next_at(&self, _: &DatabaseSlot) -> Option<Instant> {
+        self.checker.is_none().then_some(self.look_at.max(self.rested))
+    }
+
+    fn run(&mut self, pass: &mut Pass) -> Result<()> {
+        let now = pass.now;
+        let all = chore("look for rules to check", catalog::table_rules)?;
+        self.has_rules = all.as_ref().is_none_or(|all| !all.is_empty());
+        let is_due = all.as_ref().is_none_or(|all| all.iter().any(|rule| self.has_news || is_due(rule)));
+        let has_failed =
+            all.iter().flatten().any(|rule| rule.obstacle.is_some()) && now >= self.rested + LOOK_EVERY / 2;
+        self.checker = all
+            .filter(|_| is_due || has_failed)
+            .and_then(|_| Child::start("gundb rules", "gundb_rules_main", Oid::INVALID));
+        self.has_news &= self.has_rules && self.checker.is_none();
+        self.look_at = now + if is_due { RETRY_AFTER } else { LOOK_EVERY };
+        Ok(())
     }
 }
 

@@ -1,12 +1,13 @@
 //! Schedule for the [self-check](crate::self_check).
 
+use crate::worker::schedule::{Chore, Pass};
+use crate::state::shared::DatabaseSlot;
 use crate::error::Result;
 use crate::self_check::results;
 use crate::self_check::walk::{LISTED_MAX, Progress, Walk};
 use crate::settings;
 use crate::worker::chore::chore;
 use gundb_core::self_check::{FIRST_LOOK_MS, LOOK_EVERY_MS, REST};
-use gundb_site::Timer;
 use pgrx::pg_sys::Oid;
 use std::time::{Duration, Instant};
 
@@ -17,31 +18,13 @@ pub struct SelfCheck {
     /// Beginning and length of the present pause, which a shorter `gundb.self_check_interval` cuts short.
     since: Instant,
     pause_ms: u64,
-    /// End of the rest after the last step.
-    rested: Instant,
     due: Vec<Oid>,
     walk: Option<(Oid, Walk)>,
 }
 
 impl SelfCheck {
-    pub fn new() -> SelfCheck {
-        let now = Instant::now();
-        SelfCheck { since: now, pause_ms: FIRST_LOOK_MS, rested: now, due: Vec::new(), walk: None }
-    }
-
-    /// Takes a step if it is time to. Returns the time until the next.
-    pub fn run_due(&mut self) -> Result<Duration> {
-        let begun = Instant::now();
-        if self.next_at() <= begun {
-            self.pause_ms = self.step()?;
-            self.since = Instant::now();
-            self.rested = self.since + Timer::rest(begun.elapsed(), REST);
-        }
-        Ok(self.next_at().saturating_duration_since(Instant::now()))
-    }
-
-    fn next_at(&self) -> Instant {
-        self.rested.max(self.since + Duration::from_millis(self.pause_ms.min(settings::self_check_interval_ms())))
+    pub fn new(now: Instant) -> SelfCheck {
+        SelfCheck { since: now, pause_ms: FIRST_LOOK_MS, due: Vec::new(), walk: None }
     }
 
     /// Returns the pause that follows. A walk that fails stays due, and begins again after the next look.
@@ -59,4 +42,20 @@ impl SelfCheck {
         }
         Ok(if self.due.is_empty() { LOOK_EVERY_MS } else { 0 })
     }
+}
+
+impl Chore for SelfCheck {
+    fn next_at(&self, _: &DatabaseSlot) -> Option<Instant> {
+        Some(self.since + Duration::from_millis(self.pause_ms.min(settings::self_check_interval_ms())))
+    }
+
+    fn run(&mut self, pass: &mut Pass) -> Result<()> {
+        self.pause_ms = self.step()?;
+        self.since = pass.now;
+        Ok(())
+    }
+
+    fn rest(&self) -> u32 {
+ REST
+ }
 }

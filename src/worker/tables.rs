@@ -3,6 +3,8 @@
 //!
 //! Must hold: each table has its own transaction, and its failure is reported and stops nothing else.
 
+use crate::worker::schedule::{Chore, Pass};
+use crate::state::shared::DatabaseSlot;
 use crate::catalog::{self, SchemaNote, SchemaProgress, SchemaStage};
 use crate::error::{Result, state};
 use crate::log::heads;
@@ -23,7 +25,6 @@ use gundb_core::stream_name::SYSTEM_STREAM;
 use gundb_core::tracked::options::TableOptions;
 use gundb_core::{Clock, SiteId};
 use pgrx::pg_sys::{self, Oid};
-use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::{Duration, Instant};
@@ -35,17 +36,14 @@ const STEP_MAX: Duration = Duration::from_millis(5);
 /// Maximum tables whose sequences are looked at in one transaction, since each takes locks.
 const TABLES_AT_ONCE: usize = 32;
 
-thread_local! {
-    /// True if delayed rows may have been written, whose conflicts are noted only then.
-    static HAS_RETRIED: Cell<bool> = const { Cell::new(false) };
-}
-
 /// Tries the delayed rows that are due. Returns whether any are left.
-pub fn retry_delayed_rows() -> Result<bool> {
-    for table in transaction(catalog::delayed_row_tables)? {
+pub fn retry_delayed_rows(touched: &mut Touched) -> Result<bool> {
+    let tables = transaction(catalog::delayed_row_tables)?;
+    for &table in &tables {
         for_table(table, || merge::retry_due(table))?;
-        HAS_RETRIED.set(true);
     }
+    // The conflicts of a delayed row are noted only when it is written.
+    touched.streams.extend((!tables.is_empty()).then(|| SYSTEM_STREAM.to_owned()));
     Ok(!transaction(catalog::delayed_row_tables)?.is_empty())
 }
 
@@ -58,7 +56,8 @@ pub struct KeyBlocks {
     /// Streams with events since their last check.
     streams: BTreeSet<String>,
     due: Option<Instant>,
-    peers_generation: u32,
+    /// Beginning of the last step.
+    stepped: Option<Instant>,
     /// The tables that are left of the present round, with their streams.
     round: Vec<(Oid, String)>,
     /// True if this site may give keys; None while it is alone, and its sequences are not touched.
@@ -85,38 +84,31 @@ pub struct Touched {
     pub has_options: bool,
 }
 
-impl KeyBlocks {
-    pub fn take_touched(&mut self) -> Touched {
-        self.touched.streams.extend(HAS_RETRIED.take().then(|| SYSTEM_STREAM.to_owned()));
-        core::mem::take(&mut self.touched)
-    }
-
-    pub fn news(&mut self, now: Instant, streams: &[String]) {
-        self.streams.extend(streams.iter().cloned());
-        if streams.iter().any(|name| name == SYSTEM_STREAM) {
-            self.due_at(now);
-        } else if !streams.is_empty() {
-            self.due_at(now + CHECK_EVERY);
+impl Chore for KeyBlocks {
+    fn news(&mut self, pass: &Pass) -> Result<()> {
+        self.streams.extend(pass.streams().iter().cloned());
+        let is_anew = pass.are_peers_changed || pass.commits.is_some_and(|commits| commits.is_anew);
+        if is_anew {
+            // The next round checks all tables.
+            self.definitions = Clock::new();
+            self.streams.insert(SYSTEM_STREAM.to_owned());
         }
-    }
-
-    /// Makes the next round check all tables.
-    pub fn look_anew(&mut self) {
-        self.definitions = Clock::new();
-        self.news(Instant::now(), &[SYSTEM_STREAM.to_owned()]);
-    }
-
-    fn due_at(&mut self, at: Instant) {
-        self.due = Some(self.due.map_or(at, |due| due.min(at)));
-    }
-
-    /// Checks the sequences that are due. Returns the time until the next check.
-    pub fn run_due(&mut self, peers_generation: u32) -> Result<Option<Duration>> {
-        if core::mem::replace(&mut self.peers_generation, peers_generation) != peers_generation {
-            self.look_anew();
+        if is_anew || pass.has_definitions() {
+            self.due_at(pass.now);
+        } else if !pass.streams().is_empty() {
+            self.due_at(pass.now + CHECK_EVERY);
         }
-        let begun = Instant::now();
-        if self.due.take_if(|due| self.round.is_empty() && *due <= begun).is_some() {
+        Ok(())
+    }
+
+    fn next_at(&self, _: &DatabaseSlot) -> Option<Instant> {
+        if self.round.is_empty() { self.due } else { self.stepped }
+    }
+
+    /// Checks the sequences that are due.
+    fn run(&mut self, pass: &mut Pass) -> Result<()> {
+        let begun = *self.stepped.insert(pass.now);
+        if self.due.take_if(|_| self.round.is_empty()).is_some() {
             match chore("list the tracked tables", || self.begin_round())? {
                 Some(true) => self.streams.clear(),
                 _ => self.due_at(begun + CHECK_EVERY),
@@ -128,12 +120,19 @@ impl KeyBlocks {
             }
             self.leave_out_settled()?;
         }
-        let begun = Instant::now();
-        while let Some((table, stream)) = self.round.pop_if(|_| begun.elapsed() < STEP_MAX) {
+        let until = begun.elapsed() + STEP_MAX;
+        while let Some((table, stream)) = self.round.pop_if(|_| begun.elapsed() < until) {
             self.check(table, stream)?;
         }
-        let next = if self.round.is_empty() { self.due } else { Some(begun) };
-        Ok(next.map(|next| next.saturating_duration_since(Instant::now())))
+        pass.touched.streams.append(&mut self.touched.streams);
+        pass.touched.has_options = core::mem::take(&mut self.touched.has_options);
+        Ok(())
+    }
+}
+
+impl KeyBlocks {
+    fn due_at(&mut self, at: Instant) {
+        self.due = Some(self.due.map_or(at, |due| due.min(at)));
     }
 
     /// Lists the tables to check. Returns false during a restore.

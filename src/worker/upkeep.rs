@@ -2,6 +2,8 @@
 //!
 //! Must hold: no step runs before the extension's version has its tables.
 
+use crate::worker::schedule::{Chore, Pass};
+use crate::state::shared::DatabaseSlot;
 use crate::catalog;
 use crate::error::{Error, Failure, Result, state};
 use crate::pg::boundary;
@@ -29,8 +31,6 @@ pub struct Upkeep {
     duties: gundb_site::Upkeep,
     worker: Worker,
     forget_after_ms: u64,
-    peers_generation: u32,
-    scopes_with_news: BTreeSet<StreamId>,
 }
 
 struct Worker {
@@ -44,19 +44,16 @@ impl Upkeep {
             duties: gundb_site::Upkeep::new(PACE),
             worker: Worker { started: now, cutter: Cutter::default() },
             forget_after_ms: settings::forget_after_ms(),
-            peers_generation: 0,
-            scopes_with_news: BTreeSet::new(),
         }
     }
+}
 
-    pub fn news(&mut self, streams: &[String]) {
-        self.duties.news(streams);
-        let scopes = streams.iter().filter(|name| catalog::group_of(name).is_some());
-        self.scopes_with_news.extend(scopes.map(|name| StreamId::of_name(name)));
-    }
-
-    /// Does the work that is due.
-    pub fn run_due(&mut self, mine: &shared::DatabaseSlot) -> Result<()> {
+impl Chore for Upkeep {
+    fn news(&mut self, pass: &Pass) -> Result<()> {
+        let mine = pass.mine;
+        self.duties.news(pass.streams());
+        let scopes = pass.streams().iter().filter(|name| catalog::group_of(name).is_some());
+        let scopes = BTreeSet::from_iter(scopes.map(|name| StreamId::of_name(name)));
         for (site, key) in mine.take_refused_keys().into_iter() {
             chore("note a refused key", || keyring::decide(|keys| gundb_trust::refused_key(keys, site, key)))?;
         }
@@ -66,23 +63,24 @@ impl Upkeep {
             self.duties.wake(Duty::Orders);
         }
         // Only dropping a stream raises the floor of lanes. If its events come again, this site's own are missing.
-        let may_lack_own = mine.lane_floor() > 0 && !self.scopes_with_news.is_empty();
-        let generation = mine.peers_generation();
-        if core::mem::replace(&mut self.peers_generation, generation) != generation || may_lack_own {
+        let may_lack_own = mine.lane_floor() > 0 && !scopes.is_empty();
+        if pass.are_peers_changed || may_lack_own {
             self.duties.wake(Duty::Delivery);
         }
         // A scope that is granted later comes without a definition, and its rows wait for its cut.
-        let scopes = core::mem::take(&mut self.scopes_with_news);
         let awaits_cut = || scopes.iter().try_fold(false, |any, id| Ok(any || catalog::awaited_cut(*id)?.is_some()));
         if !scopes.is_empty() && chore("look for awaited cuts", awaits_cut)? == Some(true) {
             self.duties.wake(Duty::Retention);
         }
-        self.duties.run_due(&mut self.worker)
+        Ok(())
     }
 
-    /// Returns the time until there is more.
-    pub fn wakes_in(&self, now: Instant) -> Duration {
-        self.duties.next().saturating_sub(now.saturating_duration_since(self.worker.started))
+    fn next_at(&self, _: &DatabaseSlot) -> Option<Instant> {
+        self.worker.started.checked_add(self.duties.next())
+    }
+
+    fn run(&mut self, _: &mut Pass) -> Result<()> {
+        self.duties.run_due(&mut self.worker)
     }
 }
 

@@ -2,11 +2,12 @@
 //!
 //! Must hold: each table has its own transaction, and the worker turns to its other duties between rounds.
 
+use crate::worker::schedule::{Chore, Pass};
+use crate::state::shared::DatabaseSlot;
 use crate::catalog;
 use crate::error::Result;
 use crate::tracking::declare::schema::waiting::{Refusals, in_order, try_to_track};
 use crate::worker::chore::chore;
-use gundb_core::stream_name::SYSTEM_STREAM;
 use pgrx::pg_sys::Oid;
 use std::time::{Duration, Instant};
 
@@ -21,24 +22,32 @@ pub struct WaitingTables {
     due: Option<Instant>,
     /// Tables whose turn has not come since then; the next one is last.
     queue: Vec<Oid>,
-    peers_generation: u32,
+    /// Beginning of the last round.
+    begun: Option<Instant>,
     refusals: Refusals,
 }
 
 impl WaitingTables {
+    fn retry_later(&mut self) {
+        self.due.get_or_insert(Instant::now() + RETRY_AFTER);
+    }
+}
+
+impl Chore for WaitingTables {
     /// Schedules a look after definitions, since they announce the tables of other sites.
-    pub fn news(&mut self, now: Instant, streams: &[String]) {
-        if streams.iter().any(|name| name == SYSTEM_STREAM) {
-            self.due = Some(now);
+    fn news(&mut self, pass: &Pass) -> Result<()> {
+        if pass.has_definitions() || pass.are_peers_changed {
+            self.due = Some(pass.now);
         }
+        Ok(())
     }
 
-    /// Tracks the tables whose time has come. Returns the time until the next round.
-    pub fn run_due(&mut self, peers_generation: u32) -> Result<Option<Duration>> {
-        let started = Instant::now();
-        if core::mem::replace(&mut self.peers_generation, peers_generation) != peers_generation {
-            self.due = Some(started);
-        }
+    fn next_at(&self, _: &DatabaseSlot) -> Option<Instant> {
+        if self.queue.is_empty() { self.due } else { self.begun }
+    }
+
+    fn run(&mut self, pass: &mut Pass) -> Result<()> {
+        let started = *self.begun.insert(pass.now);
         if self.queue.is_empty() && self.due.take_if(|due| *due <= started).is_some() {
             match chore("list the tables that wait to be tracked", list)?.flatten() {
                 Some(tables) => self.queue = tables.into_iter().rev().collect(),
@@ -53,12 +62,7 @@ impl WaitingTables {
                 self.retry_later();
             }
         }
-        let next = if self.queue.is_empty() { self.due } else { Some(started) };
-        Ok(next.map(|next| next.saturating_duration_since(Instant::now())))
-    }
-
-    fn retry_later(&mut self) {
-        self.due.get_or_insert(Instant::now() + RETRY_AFTER);
+        Ok(())
     }
 }
 
