@@ -28,7 +28,7 @@ use std::collections::BTreeSet;
 /// A kind of state that is derived from events.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Projection {
-    /// The rows of tracked tables, and the list of those that are late.
+    /// The rows of tracked tables, and the list of those that are delayed.
     TrackedRows,
     /// The rows and states of views, with the rows that they have kept from dropped events.
     Views,
@@ -140,7 +140,7 @@ pub fn taken_out(lanes: &[(&str, Vec<Event>)], bound: Hlc) -> Result<()> {
             catalog::discard_originals(&dots)?;
             catalog::delete_due(&dots)
         }),
-        TrackedRows => lanes.iter().try_for_each(|(stream, events)| merge::mark_late(stream, events)),
+        TrackedRows => lanes.iter().try_for_each(|(stream, events)| merge::mark_delayed(stream, events)),
         Spans => catalog::delete_records_after(bound),
         KeyNotes => catalog::clear_contested(None),
         // The restamp changes these itself: proofs need the events, and a cut can make it fail.
@@ -177,7 +177,7 @@ pub fn scope_leaving(stream: &str, parts: &[Tracked]) -> Result<()> {
     each(&[TrackedRows, KeyNotes], |kind| match kind {
         TrackedRows => {
             parts.iter().try_for_each(merge::remove_all)?;
-            catalog::delete_late_rows_in(StreamId::of_name(stream))
+            catalog::delete_delayed_rows_in(StreamId::of_name(stream))
         }
         KeyNotes => catalog::delete_contested_in(StreamId::of_name(stream)),
         Views | Consumers | Orders | Retention | Signatures | Spans | Waiting => Ok(()),

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use super::{RetainedLog, authority_of};
 use crate::definitions::{self, Authority};
 use crate::members::Members;
-use crate::tracked::{SCOPES_LISTED, TABLE_SCOPED, TABLE_TRACKED};
 use crate::stream_name::system_stream;
+use crate::tracked::{SCOPES_LISTED, TABLE_SCOPED, TABLE_TRACKED};
 use crate::{Event, SiteId, StreamId, StreamName};
 
 /// Returns the name of the group of a stream that could be a scope. A group is its own group.

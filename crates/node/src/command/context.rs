@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 
 use axum::http::Method;
 use gundb_core::Hlc;
+use gundb_core::milliseconds::duration_text;
 use gundb_core::restamp::ahead_ms;
 use serde::de::{DeserializeOwned, IgnoredAny};
-use gundb_core::milliseconds::duration_text;
 
 use crate::command::output::Output;
 use crate::error::{Kind, Result};

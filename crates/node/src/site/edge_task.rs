@@ -6,7 +6,7 @@ use gundb_core::self_check::Checked;
 use gundb_core::sync::message::Accept;
 use gundb_replication::courier::envelope::open_imported;
 use gundb_replication::{Counts, Origin, Store, import_bundle, open_buffered};
-use gundb_trust::{Expected, arrears, late, lost, revocation, signatures};
+use gundb_trust::{Expected, arrears, lost, revocation, revoked_events, signatures};
 use serde_json::{Value, json};
 
 use crate::error::Result;
@@ -43,7 +43,7 @@ pub fn run(edge: &Edge, task: Task) -> Result<Value> {
         }
         Task::RevokeSite { name, undo } => json!(revoke_site(edge, &name, undo)?),
         Task::RestoreRevoked { name, before_ms, ids } => {
-            json!(edge.decide(|keys| late::restore(keys, &name, before_ms, ids.as_deref()))?)
+            json!(edge.decide(|keys| revoked_events::restore(keys, &name, before_ms, ids.as_deref()))?)
         }
         Task::TakeBackEvents { name } => json!(edge.decide(|keys| lost::take_back(keys, &name))?),
         Task::GiveUpEvents => json!(edge.decide(|keys| lost::give_up(keys))?),

@@ -28,7 +28,7 @@ pub fn first_id(tracked: &Tracked, key: &str) -> Uuid {
 }
 
 pub struct Search {
-    /// The last used comes first, since late events come shop by shop.
+    /// The last used comes first, since holdovers come shop by shop.
     scopes: RefCell<Vec<Part>>,
     /// The ids of events that late orders have forgotten, by those under which they are restored.
     restored: BTreeMap<Uuid, Uuid>,
