@@ -1,8 +1,8 @@
 //! The statement that stores events of other sites, a whole delivery at a time.
 
-use crate::catalog::query::{Query};
 use crate::catalog::argument::{chains, hlcs, int8s, texts, uuids};
 use crate::catalog::extension;
+use crate::catalog::query::Query;
 use crate::error::Result;
 use crate::pg::datum::to_stored;
 use crate::pg::spi::{Mode, arg};
@@ -33,5 +33,5 @@ pub fn insert_events(label: &str, events: &[&Event]) -> Result<usize> {
                FROM unnest($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)
                     AS e (site, lane, seq, hlc, xact, epoch, id, chain, salt, type, key, data, meta)"
         );
-        Query::caller(Mode::Write).count(&statement, &args)
+    Query::caller(Mode::Write).count(&statement, &args)
 }

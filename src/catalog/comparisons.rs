@@ -1,9 +1,9 @@
 //! Results of comparisons with peers, which the worker stores for the session that asked.
 
-use crate::catalog::query::{Query};
 use crate::catalog::argument::clock_arg;
+use crate::catalog::query::Query;
 use crate::error::Result;
-use crate::pg::spi::{Mode, arg, Row};
+use crate::pg::spi::{Mode, Row, arg};
 use gundb_core::Clock;
 use pgrx::pg_sys::{self, Datum};
 
@@ -19,16 +19,19 @@ pub fn store_comparison(token: i64, compared: &Compared) -> Result<()> {
         arg::text_or_null(report.map(String::as_str)),
     ];
     let old = "DELETE FROM gundb.comparison WHERE made < pg_catalog.now() - interval '1 hour'";
-            Query::owner(Mode::Write).run(old, &[])?;
-            let new = "INSERT INTO gundb.comparison (token, problem, report) VALUES ($1, $2, $3::jsonb) ON CONFLICT DO NOTHING";
-            Query::owner(Mode::Write).run(new, &args)
+    Query::owner(Mode::Write).run(old, &[])?;
+    let new = "INSERT INTO gundb.comparison (token, problem, report) VALUES ($1, $2, $3::jsonb) ON CONFLICT DO NOTHING";
+    Query::owner(Mode::Write).run(new, &args)
 }
 
 /// Returns the result of a comparison, as of now; None if there is none yet.
 pub fn comparison(token: i64) -> Result<Option<Compared>> {
-let compared = |row: Row| match (row.text(1), row.text(2)) { (None, Some(report)) => Ok(report), (problem, _) => Err(problem.unwrap_or_default()), };
- let statement = "SELECT problem, report::text FROM gundb.comparison WHERE token = $1";
- Query::owner(Mode::Read).as_of_now().first(statement, &[arg::int8(token)], |row| Some(compared(row)))
+    let compared = |row: Row| match (row.text(1), row.text(2)) {
+        (None, Some(report)) => Ok(report),
+        (problem, _) => Err(problem.unwrap_or_default()),
+    };
+    let statement = "SELECT problem, report::text FROM gundb.comparison WHERE token = $1";
+    Query::owner(Mode::Read).as_of_now().first(statement, &[arg::int8(token)], |row| Some(compared(row)))
 }
 
 /// A peer's answer to a request to flush.
@@ -54,7 +57,7 @@ pub fn flushed_since(peer: &str, moment: i64) -> Result<Option<Flushed>> {
     let statement = "SELECT (report->>'clock')::gundb.clock, report->'is_on_disk' = 'true' FROM gundb.comparison
                       WHERE token = hashtextextended($1, 0) AND made > $2 AND made <= pg_catalog.clock_timestamp()";
     let flushed = |row: Row| Ok(row.clock(1)?.map(|clock| Flushed { clock, is_on_disk: row.bool(2) == Some(true) }));
- Query::owner(Mode::Read).as_of_now().try_first(statement, &args, flushed).map(Option::flatten)
+    Query::owner(Mode::Read).as_of_now().try_first(statement, &args, flushed).map(Option::flatten)
 }
 
 /// A view's definition as texts.
@@ -68,8 +71,8 @@ pub struct ViewWords {
 
 /// Returns the definitions of all views.
 pub fn view_words() -> Result<Vec<ViewWords>> {
-// The source of a reducer determines its result; its schema and name do not.
- let statement = format!(
+    // The source of a reducer determines its result; its schema and name do not.
+    let statement = format!(
         "SELECT CASE WHEN pg_catalog.count(*) OVER (PARTITION BY c.relname) > 1
                                  THEN pg_catalog.format('%s.%s', n.nspname, c.relname) ELSE c.relname::text END,
                             d.stream, d.columns::text, d.key, d.types::text, d.filter, d.deletes::text, d.initial::text,
@@ -82,7 +85,12 @@ pub fn view_words() -> Result<Vec<ViewWords>> {
                       ORDER BY 1",
         super::views::begins_expression()
     );
- Query::owner(Mode::Read).as_of_now().rows(&statement, &[], |row| Some(ViewWords { name: row.text(1)?, stream: row.text(2)?,
- // A view without begin has the same words as at sites of earlier versions.
- words: (3..=9).map(|column| row.text(column)).chain(row.text(10).map(Some)).collect(), }))
+    Query::owner(Mode::Read).as_of_now().rows(&statement, &[], |row| {
+        Some(ViewWords {
+            name: row.text(1)?,
+            stream: row.text(2)?,
+            // A view without begin has the same words as at sites of earlier versions.
+            words: (3..=9).map(|column| row.text(column)).chain(row.text(10).map(Some)).collect(),
+        })
+    })
 }

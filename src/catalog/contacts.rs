@@ -1,7 +1,7 @@
 //! Lasting records of peers: their last signs of life (`gundb.contact`), and the intervals within which the next ones
 //! are expected (`gundb.expected_contact`).
 
-use crate::catalog::query::{Query};
+use crate::catalog::query::Query;
 use crate::catalog::{Feature, has_function};
 use crate::error::Result;
 use crate::pg::spi::{Mode, Row, arg};
@@ -74,7 +74,7 @@ pub fn note_carried_hello(peer: &str, hello: &Hello, now_ms: u64) -> Result<Opti
 
 /// Deletes the records of the sites that have connected to this one, since a copy of a site does not wait for them.
 pub fn delete_inbound_contacts() -> Result<()> {
-Query::owner(Mode::Write).needs(Feature::Contacts).run("DELETE FROM gundb.contact WHERE role <> ''", &[])
+    Query::owner(Mode::Write).needs(Feature::Contacts).run("DELETE FROM gundb.contact WHERE role <> ''", &[])
 }
 
 /// Sets the interval within which a sign of life is expected of a site.
@@ -86,8 +86,8 @@ pub fn set_expected_contact(name: &str, within_ms: u64) -> Result<()> {
 
 /// Restores the default interval of a site. Returns whether it had another.
 pub fn delete_expected_contact(name: &str) -> Result<bool> {
-let statement = "DELETE FROM gundb.expected_contact WHERE name = $1";
-Ok(Query::owner(Mode::Write).needs(Feature::Contacts).count(statement, &[arg::text(name)])? > 0)
+    let statement = "DELETE FROM gundb.expected_contact WHERE name = $1";
+    Ok(Query::owner(Mode::Write).needs(Feature::Contacts).count(statement, &[arg::text(name)])? > 0)
 }
 
 /// Returns whether a code was made for this name.

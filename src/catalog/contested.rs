@@ -3,8 +3,8 @@
 //! Must hold: notes are read and removed through the snapshot by which their events are read. A note that it does not
 //! show stays.
 
-use crate::catalog::query::{Query};
 use crate::catalog::argument::{hlcs, texts};
+use crate::catalog::query::Query;
 use crate::catalog::table_label;
 use crate::catalog::{Feature, PartId};
 use crate::error::Result;
@@ -46,7 +46,10 @@ pub fn contested_since(table: Oid, key: &str) -> Result<Option<Hlc>> {
          UNION ALL SELECT NULL FROM gundb.table_late WHERE relation = $1 AND key = $2
          UNION ALL SELECT NULL WHERE NOT EXISTS (SELECT FROM gundb.contested_search WHERE relation = $1 AND is_done)
          ORDER BY 1 NULLS FIRST LIMIT 1";
-    Ok(READ.rows(statement, &[arg::oid(table), arg::text(key)], |row| Some(row.hlc(1)))?.pop().unwrap_or(Some(Hlc::MAX)))
+    Ok(READ
+        .rows(statement, &[arg::oid(table), arg::text(key)], |row| Some(row.hlc(1)))?
+        .pop()
+        .unwrap_or(Some(Hlc::MAX)))
 }
 
 /// Returns whether the search of a relation is done; None if it has not begun. `view` is 0 for a tracked table.
@@ -160,9 +163,11 @@ pub fn noted_after(part: PartId, after: Option<&str>, only_uncounted: bool, keys
             AND key >= coalesce($2, '') AND key IS DISTINCT FROM $2 AND {} ORDER BY key LIMIT $3",
         if only_uncounted { "lost IS NULL" } else { "true" }
     );
-    READ.rows(&statement, &[arg::oid(part.table), arg::text_or_null(after), arg::int8(keys_max), part.scope_arg()], |row| {
-        row.text(1)
-    })
+    READ.rows(
+        &statement,
+        &[arg::oid(part.table), arg::text_or_null(after), arg::int8(keys_max), part.scope_arg()],
+        |row| row.text(1),
+    )
 }
 
 /// Returns the next keys of a stream. Each costs one index lookup, however many events it has.
@@ -185,7 +190,7 @@ pub fn keys_after(
     );
     let args = [arg::text_or_null(after), arg::int8(keys_max)];
     // The recursion ends with a NULL.
-Query::table_owner(table, Mode::Read).filter_map(&statement, &args, |row| row.text(1))
+    Query::table_owner(table, Mode::Read).filter_map(&statement, &args, |row| row.text(1))
 }
 
 /// The result of a review for a key that stays contested.
@@ -320,16 +325,17 @@ pub fn count_again(table: Oid) -> Result<()> {
 
 /// Removes the notes of a key that has no events any more.
 pub fn delete_contested(stream: StreamId, key: &str) -> Result<()> {
-    LATEST.run("DELETE FROM gundb.contested WHERE stream = $1 AND key = $2",
-        &[arg::stream(stream), arg::text(key)])
+    LATEST.run("DELETE FROM gundb.contested WHERE stream = $1 AND key = $2", &[arg::stream(stream), arg::text(key)])
 }
 
 /// Removes all notes of a relation, or of all relations.
 pub fn clear_contested(relation: Option<Oid>) -> Result<()> {
     // In this order no search stays whose notes are gone.
     ["contested", "contested_search"].iter().try_for_each(|table| {
-        LATEST.run(&format!("DELETE FROM gundb.{table} WHERE relation = coalesce($1, relation)"),
-            &[arg::oid_or_null(relation)])
+        LATEST.run(
+            &format!("DELETE FROM gundb.{table} WHERE relation = coalesce($1, relation)"),
+            &[arg::oid_or_null(relation)],
+        )
     })
 }
 
@@ -344,10 +350,6 @@ pub fn count_contested() -> Result<i64> {
     Ok(READ.rows("SELECT count(*) FROM gundb.contested", &[], |row| row.int8(1))?.pop().unwrap_or(0))
 }
 
-
 fn texts_of(keys: &[String]) -> Arg {
     texts(keys.iter().map(|key| Some(key.as_str())))
 }
-
-
-

@@ -66,7 +66,9 @@ pub fn set_cut(stream: StreamId, purpose: CutFor, cut: Option<&Cut>) -> Result<(
         "INSERT INTO gundb.stream_cut VALUES ($1, $2, $3) ON CONFLICT (stream, purpose) DO UPDATE SET cut = $3";
     match cut {
         Some(cut) => RETENTION_LATEST.run(upsert, &[stream, purpose, arg::text(&cut.text())]),
-        None => RETENTION_LATEST.run("DELETE FROM gundb.stream_cut WHERE (stream, purpose) = ($1, $2)", &[stream, purpose]),
+        None => {
+            RETENTION_LATEST.run("DELETE FROM gundb.stream_cut WHERE (stream, purpose) = ($1, $2)", &[stream, purpose])
+        }
     }
 }
 

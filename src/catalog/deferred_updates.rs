@@ -1,8 +1,8 @@
 //! Deferred view updates: events that are missing in a key of a view, because it was locked or its row could not be
 //! written. `view/applied.rs` applies them.
 
-use crate::catalog::query::{Query};
 use crate::catalog::argument::{dots, texts};
+use crate::catalog::query::Query;
 use crate::error::Result;
 use crate::pg::attempt::AttemptError;
 use crate::pg::datum;
@@ -37,13 +37,14 @@ pub fn insert_late(view: i32, late: &[LateEvent]) -> Result<()> {
     let statement = "INSERT INTO gundb.view_late (view, key, shown, dot, again, reason, sqlstate)
                  SELECT $1, key, shown, dot, again, reason, sqlstate
                    FROM unnest($2, $3, $4, $5, $6, $7) AS new (key, shown, dot, again, reason, sqlstate)";
-Query::owner(Mode::Write).run(statement, &args)
+    Query::owner(Mode::Write).run(statement, &args)
 }
 
 /// Returns the keys of a view with deferred events, through the active snapshot.
 pub fn late_keys(view: i32) -> Result<BTreeSet<Vec<u8>>> {
     let args = [arg::int4(view)];
-            Query::owner(Mode::Read).collect("SELECT DISTINCT key FROM gundb.view_late WHERE view = $1", &args, |row| row.bytes(1))
+    Query::owner(Mode::Read)
+        .collect("SELECT DISTINCT key FROM gundb.view_late WHERE view = $1", &args, |row| row.bytes(1))
 }
 
 /// Returns those [`late_keys`] that are due for a retry. The pauses between failed tries grow to 45 s.
@@ -54,8 +55,8 @@ pub fn late_keys_due(view: i32) -> Result<Vec<Vec<u8>>> {
     let statement = "SELECT key FROM gundb.view_late WHERE view = $1 GROUP BY key
                  HAVING min(tries) = 0 OR max(tried) < pg_catalog.now() - least(max(tries), $2) * interval '1 s'
                   ORDER BY max(tried) FILTER (WHERE tries > 0) NULLS FIRST, key";
-let args = [arg::int4(view), arg::int8(RETRY_PAUSE_MAX.as_secs() as i64)];
-            Query::owner(Mode::Read).rows(statement, &args, |row| row.bytes(1))
+    let args = [arg::int4(view), arg::int8(RETRY_PAUSE_MAX.as_secs() as i64)];
+    Query::owner(Mode::Read).rows(statement, &args, |row| row.bytes(1))
 }
 
 /// Records a failed attempt to update a key.
@@ -63,25 +64,23 @@ pub fn note_late(view: i32, key: &[u8], why: &AttemptError) -> Result<()> {
     let statement = "UPDATE gundb.view_late
                     SET reason = $3, sqlstate = $4, tries = tries + 1, tried = pg_catalog.clock_timestamp()
                   WHERE view = $1 AND key = $2";
-let args = [
-                    arg::int4(view),
-                    arg::bytea(key),
-                    arg::text(&why.reason),
-                    arg::text(&why.sqlstate),
-                ];
-Query::owner(Mode::Write).run(statement, &args)
+    let args = [arg::int4(view), arg::bytea(key), arg::text(&why.reason), arg::text(&why.sqlstate)];
+    Query::owner(Mode::Write).run(statement, &args)
 }
 
 /// Returns the tables of views with deferred events, as of now.
 pub fn late_views() -> Result<Vec<pg_sys::Oid>> {
     let statement = "SELECT d.relation::oid FROM gundb.view_definition d
                       WHERE EXISTS (SELECT FROM gundb.view_late l WHERE l.view = d.number) ORDER BY d.number";
-Query::owner(Mode::Read).as_of_now().rows(statement, &[], |row| row.oid(1))
+    Query::owner(Mode::Read).as_of_now().rows(statement, &[], |row| row.oid(1))
 }
 
 /// Returns whether any view has a deferred event that the clock covers, as of now.
 pub fn lacks_any_of(clock: &Clock) -> Result<bool> {
-let mut found = false;
- Query::owner(Mode::Read).as_of_now().each("SELECT DISTINCT dot FROM gundb.view_late", |row| { found = found || row.dot(1).is_some_and(|dot| clock.covers(&dot)); Ok(()) })?;
- Ok(found)
+    let mut found = false;
+    Query::owner(Mode::Read).as_of_now().each("SELECT DISTINCT dot FROM gundb.view_late", |row| {
+        found = found || row.dot(1).is_some_and(|dot| clock.covers(&dot));
+        Ok(())
+    })?;
+    Ok(found)
 }

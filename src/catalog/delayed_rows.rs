@@ -1,7 +1,7 @@
 //! Delayed rows: rows of tracked tables that do not show all of their events yet (`gundb.table_late`).
 
-use crate::catalog::query::{Query};
 use crate::catalog::argument::{dots, hlcs, int8s, texts};
+use crate::catalog::query::Query;
 use crate::catalog::{Feature, PartId};
 use crate::error::Result;
 use crate::pg::attempt::AttemptError;
@@ -152,8 +152,7 @@ pub fn delayed_row_tables() -> Result<Vec<Oid>> {
 
 /// Returns whether a row lacks an event that the clock covers.
 pub fn rows_lack_any_of(clock: &Clock) -> Result<bool> {
-    let covered = LATEST.filter_map("SELECT dot FROM gundb.table_late", &[], |row| clock.covers(&row.dot(1)?).then_some(()))?;
+    let covered =
+        LATEST.filter_map("SELECT dot FROM gundb.table_late", &[], |row| clock.covers(&row.dot(1)?).then_some(()))?;
     Ok(!covered.is_empty())
 }
-
-

@@ -1,8 +1,8 @@
 //! Refusals for lack of rights, each with the statement that gives the right.
 
-use crate::catalog::query::{Query};
+use crate::catalog::query::Query;
 use crate::error::{Error, Failure, Result, state};
-use crate::pg::spi::{Arg, Mode, arg, Row};
+use crate::pg::spi::{Arg, Mode, Row, arg};
 use pgrx::pg_sys::Oid;
 
 /// Returns the error for a caller who lacks a privilege for `what`. `grant` is, for example, `UPDATE ON orders`.

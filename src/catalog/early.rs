@@ -1,10 +1,10 @@
 //! Transactions of other sites with stamps in the future: accepts or permanently dismisses them.
 
-use crate::catalog::query::{Query};
 use crate::catalog::argument::{hlcs, int8s, uuids};
-use crate::catalog::{extension, hlc_arg, Feature};
+use crate::catalog::query::Query;
+use crate::catalog::{Feature, extension, hlc_arg};
 use crate::error::Result;
-use crate::pg::spi::{self, Mode, arg, Row};
+use crate::pg::spi::{self, Mode, Row, arg};
 use gundb_core::{Dot, Hlc, Run, SiteId, StreamId};
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
@@ -43,11 +43,10 @@ impl Selection<'_> {
 /// Returns those of the ids that exist in streams here.
 pub fn held_ids(ids: &BTreeSet<Uuid>) -> Result<BTreeSet<(StreamId, Uuid)>> {
     let ids = uuids(ids.iter().map(Uuid::as_bytes));
-    let statement =
-                    "SELECT DISTINCT t.name, e.id FROM gundb.event e JOIN gundb.stream_table t ON t.relid = e.tableoid
+    let statement = "SELECT DISTINCT t.name, e.id FROM gundb.event e JOIN gundb.stream_table t ON t.relid = e.tableoid
                                   WHERE e.id = ANY ($1)";
-                let held = |row: Row| Some((StreamId::of_name(&row.text(1)?), row.id(2)?));
-                Query::owner(Mode::Read).as_of_now().collect(statement, &[ids], held)
+    let held = |row: Row| Some((StreamId::of_name(&row.text(1)?), row.id(2)?));
+    Query::owner(Mode::Read).as_of_now().collect(statement, &[ids], held)
 }
 
 /// Refuses all further transactions of these runs, each from a given stamp on.
@@ -59,11 +58,15 @@ pub fn dismiss_runs(runs: &BTreeMap<(SiteId, Run), Hlc>) -> Result<()> {
     ];
     let statement = "INSERT INTO gundb.dismissed AS d (site, run, since) SELECT site, run, since FROM unnest($1, $2, $3) AS new (site, run, since)
                  ON CONFLICT (site, run) DO UPDATE SET since = least(d.since, excluded.since)";
-Query::owner(Mode::Write).run(statement, &args)
+    Query::owner(Mode::Write).run(statement, &args)
 }
 
 /// Returns the dismissed runs, each with the stamp from which its transactions are refused.
 pub fn dismissed_runs() -> Result<BTreeMap<(SiteId, Run), Hlc>> {
-let dismissed = |row: Row| Some(((row.site(1)?, row.run(2)?), row.hlc(3)?));
- Query::owner(Mode::Read).as_of_now().needs(Feature::DismissedRuns).collect("SELECT site, run, since FROM gundb.dismissed", &[], dismissed)
+    let dismissed = |row: Row| Some(((row.site(1)?, row.run(2)?), row.hlc(3)?));
+    Query::owner(Mode::Read).as_of_now().needs(Feature::DismissedRuns).collect(
+        "SELECT site, run, since FROM gundb.dismissed",
+        &[],
+        dismissed,
+    )
 }

@@ -2,8 +2,8 @@
 //!
 //! Must hold: a baseline is added with the first block that needs it, under the lock on blocks, and never changes.
 
-use crate::catalog::query::{Query};
 use crate::catalog::extension;
+use crate::catalog::query::Query;
 use crate::error::{Failure, Result, internal};
 use crate::pg::datum;
 use crate::pg::spi::{Mode, Row, arg};

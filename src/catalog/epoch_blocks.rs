@@ -2,14 +2,14 @@
 //!
 //! Must hold: an epoch to which a row of `gundb.epoch` adds is kept.
 
-use crate::catalog::query::{Query, ALL_ROWS};
 use crate::catalog::argument::{hlcs, int8s, uuids};
 use crate::catalog::epoch_baselines::BaselineTable;
 use crate::catalog::epochs::{base_clock, epoch, incomplete, run_of};
+use crate::catalog::query::{ALL_ROWS, Query};
 use crate::catalog::{Feature, extension, hlc_arg};
 use crate::error::{Result, internal};
 use crate::pg::datum;
-use crate::pg::spi::{self, Arg, Mode, Row, Spi, arg, Rows};
+use crate::pg::spi::{self, Arg, Mode, Row, Rows, Spi, arg};
 use gundb_core::epochs::{EpochBlock, StoredEpoch, pack, repack};
 use gundb_core::{Clock, DecodeError, Epoch, EpochRecord, Hlc, Run, SiteId};
 use pgrx::pg_sys;
@@ -39,7 +39,7 @@ pub(super) fn packed_epochs(wanted: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>
                                                   ORDER BY n.number DESC LIMIT 1) AS number
                    FROM unnest($1, $2, $3) AS w (site, run, number)) AS wanted
            JOIN gundb.epoch_block b ON b.site = wanted.site AND b.run = wanted.run AND b.number = wanted.number";
- Query::owner(Mode::Read).with_rows(statement, || epoch_args(wanted), ALL_ROWS, |rows| find_in_blocks(rows, wanted))
+    Query::owner(Mode::Read).with_rows(statement, || epoch_args(wanted), ALL_ROWS, |rows| find_in_blocks(rows, wanted))
 }
 
 fn find_in_blocks(rows: &Rows, wanted: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>> {
@@ -59,11 +59,14 @@ fn find_in_blocks(rows: &Rows, wanted: &BTreeSet<Epoch>) -> Result<Vec<EpochReco
 }
 
 /// Returns this site's blocks before and after a stamp.
-pub(super) fn blocks_around( stamp: Hlc) -> Result<Vec<EpochBlock>> {
-let statement = "(SELECT number, clock, since, later FROM gundb.epoch_block WHERE since < $1 ORDER BY since DESC LIMIT 1)
+pub(super) fn blocks_around(stamp: Hlc) -> Result<Vec<EpochBlock>> {
+    let statement =
+        "(SELECT number, clock, since, later FROM gundb.epoch_block WHERE since < $1 ORDER BY since DESC LIMIT 1)
          UNION ALL
          (SELECT number, clock, since, later FROM gundb.epoch_block WHERE since >= $1 ORDER BY since LIMIT 1)";
- Query::owner(Mode::Read).needs(Feature::EpochBlocks).try_rows(statement, &[hlc_arg(stamp)?], |row| block(row, Mode::Read))
+    Query::owner(Mode::Read)
+        .needs(Feature::EpochBlocks)
+        .try_rows(statement, &[hlc_arg(stamp)?], |row| block(row, Mode::Read))
 }
 
 /// Packs some epochs of a run that has at least `rows_min` rows, or else of runs that have ended. Returns false if
@@ -129,8 +132,7 @@ fn pack_ended_runs(spi: &Spi) -> Result<bool> {
 /// Packs epochs of a run from its first row through `last`, together with the preceding block, and stops at the next
 /// block.
 fn pack_run(spi: &Spi, of_run: Epoch, last: i64) -> Result<()> {
-    let (site, run, first) =
-        (arg::site(of_run.site), arg::int8(of_run.run.number() as i64), of_run.number as i64);
+    let (site, run, first) = (arg::site(of_run.site), arg::int8(of_run.run.number() as i64), of_run.number as i64);
     let base = if Feature::EpochBases.is_installed() { "base" } else { "NULL::pg_catalog.int8" };
     let rows = spi.run(
         "SELECT number, clock, since, later FROM gundb.epoch_block WHERE site = $1 AND run = $2 AND number <= $3
@@ -221,8 +223,8 @@ pub fn old_epochs(before: Hlc) -> Result<Option<OldEpochs>> {
                 AND NOT EXISTS (SELECT FROM pg_catalog.pg_prepared_xacts WHERE prepared < $1::timestamptz)
                 AND NOT EXISTS (SELECT FROM pg_catalog.pg_stat_activity WHERE xact_start < $1::timestamptz)
               ORDER BY b.number LIMIT $2";
- let args = [hlc_arg(before)?, arg::int8(THINNED_MAX)];
- Query::caller(Mode::Latest).needs(Feature::EpochThinning).with_rows(statement, &args, ALL_ROWS, |rows| {
+    let args = [hlc_arg(before)?, arg::int8(THINNED_MAX)];
+    Query::caller(Mode::Latest).needs(Feature::EpochThinning).with_rows(statement, &args, ALL_ROWS, |rows| {
         let Some(first) = rows.first() else { return Ok(None) };
         let (site, run) = run_of(first, 5)?;
         let mut old = OldEpochs { site, run, blocks: Vec::new(), beginnings: Vec::new() };
@@ -247,14 +249,20 @@ pub fn epochs_to_thin(first: Epoch, last: u64) -> Result<OldEpochs> {
     let args = [arg::site(site), of_run, first, last];
     let in_range = "site = $1 AND run = $2 AND number < $4 AND number >= (
         SELECT coalesce(max(b.number), 0) FROM gundb.epoch_block b WHERE b.site = $1 AND b.run = $2 AND b.number <= $3)";
-    let again = format!("UPDATE gundb.epoch_block SET thinned = false WHERE {in_range} AND since IS NOT NULL AND thinned");
- Query::caller(Mode::Latest).run(&again, &args)?;
- let all = format!("SELECT number, clock, since, later FROM gundb.epoch_block WHERE {in_range} ORDER BY number");
- let mut old = OldEpochs { site, run, blocks: Vec::new(), beginnings: Vec::new() };
- Query::caller(Mode::Latest).with_rows(&all, &args, ALL_ROWS, |rows| {
- for row in rows.iter().take_while(|row| row.hlc(3).is_none()) { let block = block(row, Mode::Latest)?; old.beginnings.extend(block.beginnings().map_err(damaged)?); old.blocks.push(block); }
- Ok(()) })?;
- Ok(old)
+    let again =
+        format!("UPDATE gundb.epoch_block SET thinned = false WHERE {in_range} AND since IS NOT NULL AND thinned");
+    Query::caller(Mode::Latest).run(&again, &args)?;
+    let all = format!("SELECT number, clock, since, later FROM gundb.epoch_block WHERE {in_range} ORDER BY number");
+    let mut old = OldEpochs { site, run, blocks: Vec::new(), beginnings: Vec::new() };
+    Query::caller(Mode::Latest).with_rows(&all, &args, ALL_ROWS, |rows| {
+        for row in rows.iter().take_while(|row| row.hlc(3).is_none()) {
+            let block = block(row, Mode::Latest)?;
+            old.beginnings.extend(block.beginnings().map_err(damaged)?);
+            old.blocks.push(block);
+        }
+        Ok(())
+    })?;
+    Ok(old)
 }
 
 /// Replaces old epochs by those to keep, and those to which rows add.

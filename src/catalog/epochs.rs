@@ -6,10 +6,10 @@
 //! Must hold: in every snapshot an epoch is in one of the two tables, and so is its base. Both are read through the
 //! same snapshot.
 
-use crate::catalog::query::{Query};
 use crate::catalog::argument::{hlcs, int8s, uuids};
 use crate::catalog::epoch_blocks::{blocks_around, damaged, packed_epochs};
 use crate::catalog::epoch_table::{self, write_directly};
+use crate::catalog::query::Query;
 use crate::catalog::{Feature, extension, hlc_arg, lookup};
 use crate::error::{Result, internal};
 use crate::pg::datum;
@@ -231,8 +231,7 @@ fn rows_of_run(records: &[&EpochRecord]) -> Result<Vec<EpochRow>> {
 
 /// Returns the last row of a run before an epoch, unless this site has drawn it: such epochs are thinned out.
 fn row_before(epoch: Epoch) -> Result<Option<EpochRow>> {
-    let args =
-        [arg::site(epoch.site), arg::int8(epoch.run.number() as i64), arg::int8(epoch.number as i64)];
+    let args = [arg::site(epoch.site), arg::int8(epoch.run.number() as i64), arg::int8(epoch.number as i64)];
     let statement =
         "SELECT number FROM gundb.epoch WHERE site = $1 AND run = $2 AND number < $3 ORDER BY number DESC LIMIT 1";
     let number = Query::owner(Mode::Read).value(statement, &args, Row::int8)?;
@@ -271,8 +270,8 @@ pub fn delete_epoch(epoch: Epoch, since: Hlc) -> Result<()> {
     }
     let (Epoch { site, run, number }, since) = (epoch, hlc_arg(since)?);
     let statement = "DELETE FROM gundb.epoch WHERE site = $1 AND run = $2 AND number = $3 AND since >= $4";
-let args = [arg::site(site), arg::int8(run.number() as i64), arg::int8(number as i64), since];
-Query::owner(Mode::Latest).run(statement, &args)
+    let args = [arg::site(site), arg::int8(run.number() as i64), arg::int8(number as i64), since];
+    Query::owner(Mode::Latest).run(statement, &args)
 }
 
 /// The last of this site's epochs that began before a stamp, and its successor, as far as they are kept.
@@ -285,15 +284,19 @@ pub struct Around {
 /// Returns this site's epochs before and after a stamp in this transaction's snapshot. The stamp's counter must be
 /// zero.
 pub fn epochs_around(stamp: Hlc) -> Result<Around> {
-let statement = "(SELECT number, since, site, run FROM gundb.epoch WHERE since < $1 ORDER BY since DESC, number DESC LIMIT 1)
+    let statement =
+        "(SELECT number, since, site, run FROM gundb.epoch WHERE since < $1 ORDER BY since DESC, number DESC LIMIT 1)
                  UNION ALL
                  (SELECT number, since, site, run FROM gundb.epoch WHERE since >= $1 ORDER BY since, number LIMIT 1)";
- let mut around = Around::default();
- for (Epoch { site, run, number }, since) in Query::owner(Mode::Read).try_rows(statement, &[hlc_arg(stamp)?], |row| Ok((epoch(row)?, row.hlc(2))))? {
- let clock = epoch_clock(&site, run, number)?.ok_or_else(incomplete)?;
- around.add(EpochBlock::from(StoredEpoch { number, since, clock }), stamp)?; }
- blocks_around(stamp)?.into_iter().try_for_each(|block| around.add(block, stamp))?;
- Ok(around)
+    let mut around = Around::default();
+    for (Epoch { site, run, number }, since) in
+        Query::owner(Mode::Read).try_rows(statement, &[hlc_arg(stamp)?], |row| Ok((epoch(row)?, row.hlc(2))))?
+    {
+        let clock = epoch_clock(&site, run, number)?.ok_or_else(incomplete)?;
+        around.add(EpochBlock::from(StoredEpoch { number, since, clock }), stamp)?;
+    }
+    blocks_around(stamp)?.into_iter().try_for_each(|block| around.add(block, stamp))?;
+    Ok(around)
 }
 
 impl Around {
@@ -324,5 +327,5 @@ pub(super) fn epoch(row: Row) -> Result<Epoch> {
 
 /// Reads a site and run from two columns.
 pub(super) fn run_of(row: Row, column: usize) -> Result<(SiteId, Run)> {
-row.site(column).zip(row.run(column + 1)).ok_or_else(incomplete)
+    row.site(column).zip(row.run(column + 1)).ok_or_else(incomplete)
 }

@@ -1,6 +1,6 @@
 //! The things that a failover or a restore can make count twice.
 
-use crate::catalog::query::{Query};
+use crate::catalog::query::Query;
 use crate::catalog::{Feature, set_trust_note, trust_notes};
 use crate::error::Result;
 use crate::pg::spi::{Mode, Row, arg};
@@ -23,8 +23,8 @@ pub fn failover_risks(own: SiteId) -> Result<Option<Vec<String>>> {
          UNION ALL
         SELECT 'the work of a consumer can count twice' WHERE EXISTS (SELECT FROM gundb.consumer_state)";
     let args = [arg::text(SCHEMA_REPORTED), arg::text(&own.0.to_string())];
- let query = Query::owner(Mode::Read).as_of_now();
- query.exists(standby, &[])?.then(|| query.rows(risks, &args, |row| row.text(1))).transpose()
+    let query = Query::owner(Mode::Read).as_of_now();
+    query.exists(standby, &[])?.then(|| query.rows(risks, &args, |row| row.text(1))).transpose()
 }
 
 /// A consumer that existed at some time.

@@ -1,9 +1,9 @@
 //! The queries behind the health checks. They run as the caller, who needs `pg_monitor`.
 
-use crate::catalog::query::{Query};
 use crate::catalog::has_function;
+use crate::catalog::query::Query;
 use crate::error::{Result, internal};
-use crate::pg::spi::{Mode, arg, Row};
+use crate::pg::spi::{Mode, Row, arg};
 use gundb_core::SiteId;
 use gundb_core::health::{Check, Finding, Problem, Status};
 use gundb_core::health_facts::Facts;

@@ -1,9 +1,9 @@
 //! Privileges and row security of the histories of tracked tables, which show every row and column of their tables.
 
-use crate::catalog::query::{Query};
+use crate::catalog::query::Query;
 use crate::catalog::{may_own, table_label};
 use crate::error::Result;
-use crate::pg::spi::{self, Mode, arg, Row};
+use crate::pg::spi::{self, Mode, Row, arg};
 use pgrx::pg_sys::Oid;
 
 /// Name of the policy that marks a history whose row security gundb has enabled.
@@ -33,7 +33,7 @@ fn revoke(object: &str, query: &str, key: spi::Arg) -> Result<()> {
            FROM ({query}) o (acl, owner), aclexplode(o.acl) a WHERE a.grantee <> o.owner"
     );
     let Some(roles) = Query::owner(Mode::Latest).value(&statement, &[key], Row::text)? else { return Ok(()) };
- Query::owner(Mode::Write).run_once(&format!("REVOKE ALL ON {object} FROM {roles} CASCADE"))
+    Query::owner(Mode::Write).run_once(&format!("REVOKE ALL ON {object} FROM {roles} CASCADE"))
 }
 
 /// Hides the events of a table that has row security from everybody whom that restricts, and shows them again when it
@@ -46,15 +46,17 @@ pub fn follow_row_security(history: Oid, table: Oid) -> Result<()> {
          WHERE t.oid = $1 AND h.oid = $2";
     let label = table_label(history)?;
     let flags = |row: Row| Some([1, 2, 3, 4].map(|column| row.bool(column) == Some(true)));
- let args = [arg::oid(table), arg::oid(history), arg::text(POLICY)];
- let [hides, shows, is_marked, is_only_policy] = Query::owner(Mode::Latest).first(statement, &args, flags)?.unwrap_or_default();
-            let statements = [
-                (hides && !is_marked, format!("CREATE POLICY {POLICY} ON {label} USING (false)")),
-                (hides, format!("ALTER TABLE {label} ENABLE ROW LEVEL SECURITY")),
-                (shows && is_only_policy, format!("DROP POLICY {POLICY} ON {label}")),
-                (shows && is_only_policy, format!("ALTER TABLE {label} DISABLE ROW LEVEL SECURITY")),
-            ];
-            Query::owner(Mode::Write).run_all_once(statements.iter().filter(|(is_due, _)| *is_due).map(|(_, statement)| statement))
+    let args = [arg::oid(table), arg::oid(history), arg::text(POLICY)];
+    let [hides, shows, is_marked, is_only_policy] =
+        Query::owner(Mode::Latest).first(statement, &args, flags)?.unwrap_or_default();
+    let statements = [
+        (hides && !is_marked, format!("CREATE POLICY {POLICY} ON {label} USING (false)")),
+        (hides, format!("ALTER TABLE {label} ENABLE ROW LEVEL SECURITY")),
+        (shows && is_only_policy, format!("DROP POLICY {POLICY} ON {label}")),
+        (shows && is_only_policy, format!("ALTER TABLE {label} DISABLE ROW LEVEL SECURITY")),
+    ];
+    Query::owner(Mode::Write)
+        .run_all_once(statements.iter().filter(|(is_due, _)| *is_due).map(|(_, statement)| statement))
 }
 
 /// Runs before CREATE POLICY. Drops gundb's policy if the statement creates that one: a dump has it too, and enables

@@ -2,7 +2,7 @@
 //!
 //! Must hold: appenders neither wait for each other here, nor fail at SERIALIZABLE.
 
-use crate::catalog::query::{Query};
+use crate::catalog::query::Query;
 use crate::catalog::{Feature, lookup};
 use crate::error::Result;
 use crate::pg::datum::{text_of, uuid_bytes};
@@ -43,7 +43,8 @@ pub fn note_ignored(relation: Oid, found: &[Ignored], is_reverted: impl FnMut(&U
     }
     let statement = "INSERT INTO gundb.ignored_event (relation, message, id) VALUES ($1, $2, $3)";
     for (message, id) in new_notes(&ignored_notes(relation)?, found, is_reverted)? {
-        Query::owner(Mode::Write).run(statement, &[arg::oid(relation), arg::text(&message), arg::uuid(id.as_bytes())])?;
+        Query::owner(Mode::Write)
+            .run(statement, &[arg::oid(relation), arg::text(&message), arg::uuid(id.as_bytes())])?;
     }
     Ok(())
 }

@@ -6,8 +6,8 @@
 //!
 //! Unsafe: locks.
 
-use crate::catalog::query::{Query};
 use crate::catalog;
+use crate::catalog::query::Query;
 use crate::error::{Error, Failure, Result, internal, state};
 use crate::pg::boundary::try_pg;
 use crate::pg::guc::GucGuard;

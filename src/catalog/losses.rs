@@ -1,8 +1,8 @@
 //! The losses in the [notes of contested keys](super::contested), and the excluded values of moving rows.
 
-use crate::catalog::query::{Query};
 use crate::catalog::Feature;
 use crate::catalog::argument::texts;
+use crate::catalog::query::Query;
 use crate::error::Result;
 use crate::pg::spi::{Mode, Row, arg};
 use gundb_core::tracked::Loss;
@@ -45,7 +45,10 @@ pub fn keys_with_loss(table: Oid, loss: &Loss, keys_max: i64) -> Result<Vec<(Str
 pub fn losses_watched() -> Result<(u64, Option<Clock>)> {
     let statement = "SELECT (date_part('epoch', since) * 1000)::bigint, held FROM gundb.losses_watched
                       WHERE since <= clock_timestamp() ORDER BY 1 LIMIT 1";
-    Ok(LOSSES.rows(statement, &[], |row| Some((row.int8(1)?.unsigned_abs(), row.clock(2).ok()?)))?.pop().unwrap_or_default())
+    Ok(LOSSES
+        .rows(statement, &[], |row| Some((row.int8(1)?.unsigned_abs(), row.clock(2).ok()?)))?
+        .pop()
+        .unwrap_or_default())
 }
 
 /// Returns true if everything was exchanged with a site after a time in milliseconds since 1970.
@@ -54,7 +57,6 @@ pub fn has_synced_since(site: &SiteId, at_ms: u64) -> Result<bool> {
     let args = [arg::site(*site), arg::int8(at_ms.cast_signed())];
     Ok(Query::owner(Mode::Latest).unlogged().count(statement, &args)? > 0)
 }
-
 
 /// The values of a row's excluded columns, by their properties.
 pub type OwnValues = Vec<(String, Option<String>)>;
@@ -72,8 +74,7 @@ pub fn take_own_values(table: Oid) -> Result<BTreeMap<(StreamId, String), OwnVal
     let statement = "DELETE FROM gundb.moving_value v WHERE relation = $1 AND NOT EXISTS (
                          SELECT FROM gundb.table_late l WHERE l.relation = $1 AND l.key = v.key AND gundb.stream_of(l.dot) = v.stream)
                      RETURNING stream, key, \"column\", value";
-    let value =
-        |row: Row| Some(((row.stream(1)?, row.text(2)?), (row.text(3)?, row.text(4))));
+    let value = |row: Row| Some(((row.stream(1)?, row.text(2)?), (row.text(3)?, row.text(4))));
     let mut all = BTreeMap::<_, OwnValues>::new();
     for (place, value) in LOSSES.rows(statement, &[arg::oid(table)], value)? {
         all.entry(place).or_default().push(value);
@@ -86,4 +87,3 @@ pub fn delete_own_values(stream: StreamId, key: &str) -> Result<()> {
     let statement = "DELETE FROM gundb.moving_value WHERE stream = $1 AND key = $2";
     LOSSES.run(statement, &[arg::stream(stream), arg::text(key)])
 }
-

@@ -1,9 +1,9 @@
 //! The table `gundb.forget_reference`: events of forgotten rows, cut down to the columns that foreign keys refer to.
 //! An extension before 0.4.0 has none.
 
-use crate::catalog::query::{Query};
 use crate::catalog::Feature;
 use crate::catalog::forgotten::{byteas, damaged};
+use crate::catalog::query::Query;
 use crate::error::Result;
 use crate::pg::spi::{Mode, arg};
 use gundb_core::record::{decode_event, encode_event};
@@ -13,7 +13,7 @@ use gundb_core::{Dot, Event, StreamId};
 pub fn noted_references(stream: StreamId) -> Result<Vec<Event>> {
     let statement = "SELECT dot, event FROM gundb.forget_reference WHERE substr(dot, 17, 16) = uuid_send($1)";
     let query = Query::owner(Mode::Read).needs(Feature::NotedReferences);
- let rows = query.rows(statement, &[arg::stream(stream)], |row| row.bytes(1).zip(row.bytes(2)))?;
+    let rows = query.rows(statement, &[arg::stream(stream)], |row| row.bytes(1).zip(row.bytes(2)))?;
     rows.iter()
         .map(|(dot, event)| decode_event(Dot::from_bytes(dot).map_err(damaged)?, event).map_err(damaged))
         .collect()
@@ -30,4 +30,3 @@ pub fn delete_noted_references(events: &[Event]) -> Result<()> {
     let statement = "DELETE FROM gundb.forget_reference WHERE dot = ANY ($1)";
     Query::owner(Mode::Latest).needs(Feature::NotedReferences).run(statement, &args)
 }
-

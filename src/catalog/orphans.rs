@@ -1,8 +1,8 @@
 //! Queries for the orphans of one foreign key, and the counts that the worker keeps (`gundb.orphan_count`).
 
-use crate::catalog::query::{Query};
 use crate::catalog::Feature;
 use crate::catalog::argument::texts;
+use crate::catalog::query::Query;
 use crate::error::Result;
 use crate::pg::spi::{Arg, Mode, Row, arg};
 use pgrx::pg_sys::Oid;
@@ -54,7 +54,10 @@ pub fn pages_of(table: Oid) -> Result<Pages> {
                        FROM (SELECT $1 UNION SELECT relid FROM pg_partition_tree($1)) t (relid),
                             LATERAL (SELECT pg_relation_size(relid) / current_setting('block_size')::bigint) s (n)";
     let pages = |row: Row| Some(Pages { total: row.int8(1)?.unsigned_abs(), longest: row.int8(2)?.unsigned_abs() });
-    Ok(Query::caller(Mode::Latest).filter_map(statement, &[arg::oid(table)], pages)?.pop().unwrap_or(Pages { total: 0, longest: 0 }))
+    Ok(Query::caller(Mode::Latest)
+        .filter_map(statement, &[arg::oid(table)], pages)?
+        .pop()
+        .unwrap_or(Pages { total: 0, longest: 0 }))
 }
 
 /// Returns the roots of the tables that refer to others, and of those others, by the referring tables.
@@ -87,7 +90,9 @@ pub fn orphan_query(foreign_key: Oid, condition: &str) -> Result<Option<String>>
         return Ok(Some(format!("SELECT * FROM gundb.orphans_by({}, false)", foreign_key.to_u32())));
     }
     let args = [arg::oid(foreign_key), arg::text(condition)];
-    Ok(Query::caller(Mode::Latest).filter_map("SELECT gundb.orphan_query($1, false, $2)", &args, |row| row.text(1))?.pop())
+    Ok(Query::caller(Mode::Latest)
+        .filter_map("SELECT gundb.orphan_query($1, false, $2)", &args, |row| row.text(1))?
+        .pop())
 }
 
 /// Counts the rows of a query for orphans, and returns the keys of some.
@@ -119,7 +124,8 @@ pub fn set_orphan_count(link: &Link, orphans: u64, is_walked: bool) -> Result<()
     let statement = "INSERT INTO gundb.orphan_count AS o VALUES ($1, $2, $3, CASE WHEN $4 THEN now() END)
                      ON CONFLICT (child, foreign_key) DO UPDATE SET orphans = $3, walked = coalesce(excluded.walked, o.walked)";
     let [child, foreign_key] = ids(link);
-    Query::owner(Mode::Latest).run(statement, &[child, foreign_key, arg::int8(orphans.cast_signed()), arg::bool(is_walked)])
+    Query::owner(Mode::Latest)
+        .run(statement, &[child, foreign_key, arg::int8(orphans.cast_signed()), arg::bool(is_walked)])
 }
 
 /// Deletes the counts of all tables but these.
@@ -131,4 +137,3 @@ pub fn keep_orphan_counts(children: impl Iterator<Item = Oid>) -> Result<()> {
 fn ids(link: &Link) -> [Arg; 2] {
     [arg::oid(link.child), arg::oid(link.foreign_key.unwrap_or(Oid::INVALID))]
 }
-

@@ -3,8 +3,8 @@
 //! Must hold: a consumer's rows change only under its lock, except for the erasing of reasons. A row with `behind`, or
 //! one that was returned, has no `retry_at`.
 
-use crate::catalog::query::{Query};
 use crate::catalog::argument::uuids;
+use crate::catalog::query::Query;
 use crate::catalog::{Feature, clock_arg};
 use crate::error::{Result, internal};
 use crate::pg::spi::{Arg, Mode, Row, arg};
@@ -38,7 +38,6 @@ pub struct Parked {
     pub behind: Option<Uuid>,
     pub is_due: bool,
 }
-
 
 /// Returns the parked events of consumer $1 that meet a condition.
 fn select(condition: &str, args: &[Arg]) -> Result<Vec<Parked>> {
@@ -77,7 +76,8 @@ impl<'a> ParkedKey<'a> {
                 ON CONFLICT (consumer, id, stream) DO UPDATE
                SET reason = excluded.reason, tries = least(p.tries, 2147483646) + 1, retry_at = excluded.retry_at,
                    behind = NULL, is_returned = false, changed_by = excluded.changed_by";
-        Query::owner(Mode::Write).run(statement, &self.args(&[arg::text_or_null(reason), arg::of(pg_sys::INTERVALOID, retry_in)]))
+        Query::owner(Mode::Write)
+            .run(statement, &self.args(&[arg::text_or_null(reason), arg::of(pg_sys::INTERVALOID, retry_in)]))
     }
 
     /// Parks a revert behind the parked event that it reverts.
@@ -152,14 +152,17 @@ pub fn make_due(consumer: &str, id: Option<Uuid>) -> Result<usize> {
     let all = "UPDATE gundb.consumer_parked SET retry_at = (SELECT clock_timestamp()), changed_by = NULL
                 WHERE consumer = $1 AND NOT is_returned AND behind IS NULL";
     match id {
-        Some(id) => Query::owner(Mode::Write).count(&format!("{all} AND id = $2"), &[arg::text(consumer), arg::uuid(id.as_bytes())]),
+        Some(id) => Query::owner(Mode::Write)
+            .count(&format!("{all} AND id = $2"), &[arg::text(consumer), arg::uuid(id.as_bytes())]),
         None => Query::owner(Mode::Write).count(all, &[arg::text(consumer)]),
     }
 }
 
 /// Returns the number of a consumer's parked events.
 pub fn count_parked(consumer: &str) -> Result<usize> {
-    Query::owner(Mode::Write).needs(Feature::Parking).count("SELECT FROM gundb.consumer_parked WHERE consumer = $1 AND NOT is_returned", &[arg::text(consumer)])
+    Query::owner(Mode::Write)
+        .needs(Feature::Parking)
+        .count("SELECT FROM gundb.consumer_parked WHERE consumer = $1 AND NOT is_returned", &[arg::text(consumer)])
 }
 
 /// Erases the reasons of forgotten events, which may quote their content, for one consumer or all.

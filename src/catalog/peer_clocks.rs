@@ -1,8 +1,8 @@
 //! The clocks that peers hold, in `gundb.peer_state`. A large one is written whole only now and then; in between, the
 //! column `holds_more` has the entries beyond it.
 
-use crate::catalog::query::{Query};
 use crate::catalog::clock_arg;
+use crate::catalog::query::Query;
 use crate::error::Result;
 use crate::pg::spi::{Mode, arg};
 use gundb_core::Clock;
@@ -24,7 +24,7 @@ pub(super) fn is_large(holds: &Clock) -> bool {
 }
 
 /// Stores a large clock in the row of a peer.
-pub(super) fn store_large( name: &str, role: &str, holds: &Clock) -> Result<()> {
+pub(super) fn store_large(name: &str, role: &str, holds: &Clock) -> Result<()> {
     let peer = (name.to_owned(), role.to_owned());
     let update = |statement: &str, whole: &Clock, stored: &Clock| -> Result<bool> {
         let digest = whole.tree_digest();

@@ -1,8 +1,8 @@
 //! Status of peers, recorded by the worker and by sessions.
 
-use crate::catalog::query::{Query};
 use crate::catalog::argument::{clock_arg, text_array_arg};
 use crate::catalog::contacts::{keep_contact, peer_records};
+use crate::catalog::query::Query;
 use crate::catalog::{Feature, extension, peer_clocks};
 use crate::error::{Result, internal};
 use crate::pg::datum;
@@ -165,8 +165,10 @@ pub(super) fn write_peer_status(note: &PeerStatusUpdate) -> Result<()> {
                         their_pull = coalesce(excluded.their_pull, s.their_pull),
                         their_accept = coalesce(excluded.their_accept, s.their_accept){set_others}"
     );
- Query::owner(Mode::Latest).run(&statement, &args)?;
- if let Some(holds) = large { peer_clocks::store_large(&note.name, &note.role, holds)?; }
+    Query::owner(Mode::Latest).run(&statement, &args)?;
+    if let Some(holds) = large {
+        peer_clocks::store_large(&note.name, &note.role, holds)?;
+    }
     if note.is_contact && is_current { keep_contact(&note.name, &note.role) } else { Ok(()) }
 }
 
@@ -236,8 +238,8 @@ pub fn held_by_peers() -> Result<Vec<PeerProgress>> {
                       {invited}
                       ORDER BY 1, 2"
     );
- let link = |row: Row| Ok((row.int8(12).ok_or_else(damaged)?, held(row)?));
- Query::owner(Mode::Read).as_of_now().unlogged().try_rows(&statement, &[], link).map(with_latest_clocks)
+    let link = |row: Row| Ok((row.int8(12).ok_or_else(damaged)?, held(row)?));
+    Query::owner(Mode::Read).as_of_now().unlogged().try_rows(&statement, &[], link).map(with_latest_clocks)
 }
 
 /// Gives each link the clock that its site has told last, by any link that carries as much. A large clock is told only
@@ -262,16 +264,16 @@ fn with_latest_clocks(links: Vec<(i64, PeerProgress)>) -> Vec<PeerProgress> {
 /// since 2000.
 pub fn synced_after(name: &str, moment: i64) -> Result<Option<String>> {
     let statement = "SELECT synced::text FROM gundb.peer_state WHERE name = $1 AND role = '' AND synced > $2";
-let args = [arg::text(name), arg::of(pg_sys::TIMESTAMPTZOID, Some(Datum::from(moment)))];
-Query::owner(Mode::Read).as_of_now().unlogged().value(statement, &args, Row::text)
+    let args = [arg::text(name), arg::of(pg_sys::TIMESTAMPTZOID, Some(Datum::from(moment)))];
+    Query::owner(Mode::Read).as_of_now().unlogged().value(statement, &args, Row::text)
 }
 
 /// Returns the last error of a peer, if it occurred after `moment`, in microseconds since 2000.
 pub fn peer_error_after(name: &str, moment: i64) -> Result<Option<String>> {
     let statement = "SELECT last_error FROM gundb.peer_state
                       WHERE name = $1 AND role = '' AND last_error_at > $2 AND last_error_at <= pg_catalog.clock_timestamp()";
-let args = [arg::text(name), arg::of(pg_sys::TIMESTAMPTZOID, Some(Datum::from(moment)))];
-Query::owner(Mode::Read).as_of_now().value(statement, &args, Row::text)
+    let args = [arg::text(name), arg::of(pg_sys::TIMESTAMPTZOID, Some(Datum::from(moment)))];
+    Query::owner(Mode::Read).as_of_now().value(statement, &args, Row::text)
 }
 
 /// A site that connects to this one.
@@ -283,11 +285,14 @@ pub struct InboundPeer {
 /// Returns the connecting sites with this name or uuid, most recent contact first.
 pub fn inbound_peers(name: &str) -> Result<Vec<InboundPeer>> {
     let statement = format!(
-                        "SELECT name, role FROM {} s WHERE role <> '' AND (site_name = $1 OR name = $1)
+        "SELECT name, role FROM {} s WHERE role <> '' AND (site_name = $1 OR name = $1)
                           ORDER BY last_contact DESC NULLS LAST",
-                        peer_records()?
-                    );
-Query::owner(Mode::Read).as_of_now().unlogged().rows(&statement, &[arg::text(name)], |row| Some(InboundPeer { name: row.text(1)?, role: row.text(2)? }))
+        peer_records()?
+    );
+    Query::owner(Mode::Read)
+        .as_of_now()
+        .unlogged()
+        .rows(&statement, &[arg::text(name)], |row| Some(InboundPeer { name: row.text(1)?, role: row.text(2)? }))
 }
 
 /// Deletes the status of a connecting site that is disconnected now. Returns whether it did.
@@ -308,9 +313,11 @@ pub fn supersede(name: &str, role: &str, site_name: &str) -> Result<()> {
         &[arg::text(name), arg::text(role), arg::text(site_name)],
     )?;
     // The same connection may have served this peer under another uuid.
-    Query::owner(Mode::Latest).run("UPDATE gundb.peer_state s SET state = 'gone', since = pg_catalog.clock_timestamp(), pid = NULL
+    Query::owner(Mode::Latest).run(
+        "UPDATE gundb.peer_state s SET state = 'gone', since = pg_catalog.clock_timestamp(), pid = NULL
           WHERE s.role = $2 AND s.name <> $1 AND s.pid = pg_catalog.pg_backend_pid()",
-        &[arg::text(name), arg::text(role)])
+        &[arg::text(name), arg::text(role)],
+    )
 }
 
 /// Records that the sessions of this backend have ended.
@@ -322,24 +329,27 @@ pub fn end_own_sessions() -> Result<()> {
 
 /// Resumes a connecting site that was paused for protocol violations. Returns whether it was paused.
 pub fn resume_inbound_peer(site: &InboundPeer) -> Result<bool> {
-    Ok(Query::owner(Mode::Latest).count("UPDATE gundb.peer_state SET offences = 0, offended = false, paused_since = NULL, paused_reason = NULL
+    Ok(Query::owner(Mode::Latest).count(
+        "UPDATE gundb.peer_state SET offences = 0, offended = false, paused_since = NULL, paused_reason = NULL
           WHERE name = $1 AND role = $2 AND paused_since IS NOT NULL",
-        &[arg::text(&site.name), arg::text(&site.role)])? > 0)
+        &[arg::text(&site.name), arg::text(&site.role)],
+    )? > 0)
 }
 
 /// Begins a session of a connecting site, which resets the count of violations if the previous session had none.
 /// Returns the reason if the site is paused.
 pub fn begin_session_of(name: &str, role: &str) -> Result<Option<String>> {
-let statement = "UPDATE gundb.peer_state
+    let statement = "UPDATE gundb.peer_state
                     SET offences = CASE WHEN offended THEN offences ELSE 0 END, offended = false
                   WHERE name = $1 AND role = $2 AND (offended OR offences > 0 OR paused_since IS NOT NULL)
                  RETURNING CASE WHEN paused_since IS NOT NULL THEN paused_reason END";
-Ok(Query::owner(Mode::Latest).filter_map(statement, &[arg::text(name), arg::text(role)], |row| row.text(1))?.pop())
+    Ok(Query::owner(Mode::Latest).filter_map(statement, &[arg::text(name), arg::text(role)], |row| row.text(1))?.pop())
 }
 
 /// Records a protocol violation in a session, and pauses the peer after too many consecutive sessions with one.
 pub fn record_violation(name: &str, role: &str, why: &str, sessions_max: i32) -> Result<()> {
-    Query::owner(Mode::Latest).run("UPDATE gundb.peer_state s
+    Query::owner(Mode::Latest).run(
+        "UPDATE gundb.peer_state s
             SET offences = n.offences, offended = true, last_error = $3, last_error_at = pg_catalog.clock_timestamp(),
                 paused_since = CASE WHEN n.offences >= $4 THEN pg_catalog.clock_timestamp() END,
                 paused_reason = CASE WHEN n.offences >= $4 THEN
@@ -347,7 +357,8 @@ pub fn record_violation(name: &str, role: &str, why: &str, sessions_max: i32) ->
            FROM (SELECT o.offences + (NOT o.offended)::integer AS offences
                    FROM gundb.peer_state o WHERE o.name = $1 AND o.role = $2) n
           WHERE s.name = $1 AND s.role = $2 AND s.paused_since IS NULL",
-        &[arg::text(name), arg::text(role), arg::text(why), arg::int4(sessions_max)])
+        &[arg::text(name), arg::text(role), arg::text(why), arg::int4(sessions_max)],
+    )
 }
 
 /// Records the error that has ended the session of a connecting site, unless it has begun another.
@@ -363,13 +374,14 @@ pub fn record_failure(name: &str, role: &str, pid: i32, why: &str) -> Result<()>
 pub fn served_peer_of(site: &str) -> Result<Option<String>> {
     let statement = "SELECT s.name FROM gundb.peer_state s JOIN gundb.peer p USING (name)
                       WHERE s.role = '' AND s.site::text = $1 AND p.url NOT LIKE 'postgres%' ORDER BY s.last_contact DESC LIMIT 1";
-Query::owner(Mode::Read).as_of_now().value(statement, &[arg::text(site)], Row::text)
+    Query::owner(Mode::Read).as_of_now().value(statement, &[arg::text(site)], Row::text)
 }
 
 /// Returns the reason to pause a peer that `gundb run` serves, if there is one, and clears it.
 pub fn take_pause_of(peer: &str) -> Result<Option<String>> {
-let statement = "SELECT paused_reason FROM gundb.peer_state WHERE name = $1 AND role = '' AND paused_since IS NOT NULL";
-                let found = Query::owner(Mode::Read).as_of_now().value(statement, &[arg::text(peer)], Row::text)?;
+    let statement =
+        "SELECT paused_reason FROM gundb.peer_state WHERE name = $1 AND role = '' AND paused_since IS NOT NULL";
+    let found = Query::owner(Mode::Read).as_of_now().value(statement, &[arg::text(peer)], Row::text)?;
     if found.is_some() {
         resume_inbound_peer(&InboundPeer { name: peer.to_owned(), role: String::new() })?;
     }
@@ -401,4 +413,3 @@ pub fn delete_states(condition: &str, args: &[spi::Arg]) -> Result<bool> {
     );
     Ok(Query::owner(Mode::Latest).count(&statement, args)? > 0)
 }
-

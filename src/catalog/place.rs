@@ -1,7 +1,7 @@
 //! The place from which this database last exchanged events, and open sessions of copies of a site.
 
-use crate::catalog::query::{Query};
 use crate::catalog::Feature;
+use crate::catalog::query::Query;
 use crate::error::{Result, internal};
 use crate::pg::spi::{self, Mode, Row, arg};
 use gundb_core::copy_detection::Location;
@@ -66,7 +66,8 @@ pub enum PlaceDecision<'a> {
 pub fn record_place(place: &Location, first: &Location, decision: PlaceDecision<'_>) -> Result<()> {
     let is_verified = decision != PlaceDecision::Free { is_verified: false };
     let held_by = if let PlaceDecision::HeldBy(name) = decision { Some(name) } else { None };
-    Query::owner(Mode::Write).run("INSERT INTO gundb.place AS p (system, timeline, database, directory, host, is_verified, held_by)
+    Query::owner(Mode::Write).run(
+        "INSERT INTO gundb.place AS p (system, timeline, database, directory, host, is_verified, held_by)
          VALUES ($1, $2, $3, $4, $5, $6, $7)
          ON CONFLICT (is_one) DO UPDATE
             SET system = excluded.system, timeline = excluded.timeline, database = excluded.database,
@@ -82,7 +83,8 @@ pub fn record_place(place: &Location, first: &Location, decision: PlaceDecision<
             arg::bool(is_verified),
             arg::text_or_null(held_by),
             arg::bool(decision == PlaceDecision::TakenOver),
-        ])?;
+        ],
+    )?;
     if Feature::Losses.is_installed() {
         let args = [arg::int8(first.timeline.into()), arg::text_or_null(first.directory.as_deref())];
         Query::owner(Mode::Write).run("UPDATE gundb.place SET (first_timeline, first_directory) = ($1, $2)", &args)?;
@@ -98,20 +100,21 @@ pub fn last_parting(site: &SiteId) -> Result<Option<Hlc>> {
         "SELECT pg_catalog.max(hlc) FROM gundb.definition WHERE type = 'SiteNamed' AND site = $1 AND key <> $1::text";
     let taken_over = "SELECT pg_catalog.floor(extract(epoch FROM since) * 1000)::bigint FROM gundb.place";
     let (named, taken_over) = spi::with_latest_snapshot(|| {
- let named = Query::owner(Mode::Read).value(named, &[arg::site(*site)], Row::hlc)?;
- Ok((named, Query::owner(Mode::Read).needs(Feature::Place).value(taken_over, &[], Row::int8)?)) })?;
+        let named = Query::owner(Mode::Read).value(named, &[arg::site(*site)], Row::hlc)?;
+        Ok((named, Query::owner(Mode::Read).needs(Feature::Place).value(taken_over, &[], Row::int8)?))
+    })?;
     Ok(named.max(taken_over.and_then(|ms| Hlc::new(ms as u64, u16::MAX))))
 }
 
 /// Returns the name of a database on this server.
 pub fn database_name(oid: u32) -> Result<Option<String>> {
     let statement = "SELECT datname::text FROM pg_catalog.pg_database WHERE oid = $1";
-        Query::caller(Mode::Read).value(statement, &[arg::oid(oid.into())], Row::text)
+    Query::caller(Mode::Read).value(statement, &[arg::oid(oid.into())], Row::text)
 }
 
 /// Deletes the recorded place, because this database is being restored from a dump.
 pub fn delete_place() -> Result<()> {
-Query::owner(Mode::Write).needs(Feature::Place).run("DELETE FROM gundb.place", &[])
+    Query::owner(Mode::Write).needs(Feature::Place).run("DELETE FROM gundb.place", &[])
 }
 
 /// Returns the processes in which other runs of a site have open sessions here, whichever side connected.
@@ -123,6 +126,6 @@ pub fn other_sessions(site: SiteId, run: u64) -> Result<Vec<i32>> {
                    JOIN pg_catalog.pg_stat_activity a ON a.pid = s.pid AND a.backend_start <= s.last_contact
                   WHERE s.site = $1 AND s.run <> $2 AND s.state = 'connected'
                     AND a.pid <> pg_catalog.pg_backend_pid() AND a.query <> 'DISCARD ALL'";
-let args = [arg::site(site), arg::of(pg_sys::INT8OID, Some(Datum::from(run as i64)))];
-Query::owner(Mode::Latest).rows(statement, &args, |row| i32::try_from(row.int8(1)?).ok())
+    let args = [arg::site(site), arg::of(pg_sys::INT8OID, Some(Datum::from(run as i64)))];
+    Query::owner(Mode::Latest).rows(statement, &args, |row| i32::try_from(row.int8(1)?).ok())
 }

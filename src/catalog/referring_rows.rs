@@ -1,7 +1,7 @@
 //! Rows that refer to others by foreign keys. Values are passed as the texts that their types print and read.
 
-use crate::catalog::query::{Query, required};
 use crate::catalog::argument::texts;
+use crate::catalog::query::{Query, required};
 use crate::catalog::{key_index_of, quote_identifier, quote_literal, rows_label, table_label};
 use crate::error::{Result, internal};
 use crate::pg::spi::{self, Arg, Mode, Row, arg};
@@ -132,7 +132,7 @@ fn foreign_keys(statement: &str, parent: Oid) -> Result<Vec<ForeignKey>> {
         Some((row.oid(1)?, key))
     };
     let args = [arg::oid(parent), arg::text(&rows_label(parent)?)];
-let mut found = Query::caller(Mode::Read).rows(statement, &args, of_row)?;
+    let mut found = Query::caller(Mode::Read).rows(statement, &args, of_row)?;
     found.dedup_by(|(oid, key), (same, first)| {
         if oid == same {
             first.pairs.append(&mut key.pairs);
@@ -229,16 +229,16 @@ impl ForeignKey {
         let column =
             [arg::text(self.parent_label.trim_start_matches("ONLY ")), arg::int8(pair.parent_place as i64 + 1)];
         let Some(cast) = Query::caller(Mode::Read).value(cast, &column, Row::text)? else {
-                return Ok(BTreeMap::new());
-            };
-            let statement = format!(
-                "SELECT s, v FROM (SELECT DISTINCT data->>$2 FROM ONLY {}) e (s), unnest($1) v
+            return Ok(BTreeMap::new());
+        };
+        let statement = format!(
+            "SELECT s, v FROM (SELECT DISTINCT data->>$2 FROM ONLY {}) e (s), unnest($1) v
                   WHERE s <> ALL ($1) AND v{cast} {} s{cast}",
-                table_label(history)?,
-                pair.parent_equals
-            );
-            let args = [texts(values.iter().copied().map(Some)), arg::text(property)];
-            Query::caller(Mode::Read).collect(&statement, &args, |row| row.text(1).zip(row.text(2)))
+            table_label(history)?,
+            pair.parent_equals
+        );
+        let args = [texts(values.iter().copied().map(Some)), arg::text(property)];
+        Query::caller(Mode::Read).collect(&statement, &args, |row| row.text(1).zip(row.text(2)))
     }
 
     /// Returns true if rows that refer outlive their parent.
@@ -255,8 +255,9 @@ impl ForeignKey {
             self.child_label
         );
         let of_row = |row: Row| required(row.text(1), &statement).map(|identity| (identity, values(row, columns)));
- Query::caller(Mode::Read).with_rows(&statement, &args, rows_max as i64, |rows| rows.iter().map(of_row).collect())
-}
+        Query::caller(Mode::Read)
+            .with_rows(&statement, &args, rows_max as i64, |rows| rows.iter().map(of_row).collect())
+    }
 
     /// Returns the indexes of those missing parents to which rows refer. Of the parents only some values are known. If
     /// the foreign key needs others too, any row without a parent that agrees in the known ones counts. Call it

@@ -1,7 +1,7 @@
 //! Reports of other sites (`gundb.report`), and the facts of this site's own.
 
-use crate::catalog::query::{Query};
-use crate::catalog::{Feature};
+use crate::catalog::Feature;
+use crate::catalog::query::Query;
 use crate::error::{Result, internal};
 use crate::pg::spi::{Mode, Row, arg};
 use crate::state::unwritten::{self, REPORT_BYTES_MAX, REPORTS};
@@ -73,7 +73,8 @@ fn store_reports(reports: &[&HeldReport]) -> Result<()> {
     let bytea = |bytes: &[u8]| arg::bytea(bytes);
     for HeldReport { site, bytes, credentials, made_ms, is_verified } in reports {
         let (site, made) = (arg::site(site), arg::int8(made_ms.cast_signed()));
-        Query::owner(Mode::Write).run(statement, &[site, bytea(bytes), bytea(credentials), made, arg::bool(*is_verified)])?;
+        Query::owner(Mode::Write)
+            .run(statement, &[site, bytea(bytes), bytea(credentials), made, arg::bool(*is_verified)])?;
     }
     let statement = "DELETE FROM gundb.report WHERE made < now() - $1 * interval '1 ms'";
     Query::owner(Mode::Write).run(statement, &[arg::int8(KEPT_MS.cast_signed())])

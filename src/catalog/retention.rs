@@ -2,13 +2,13 @@
 //!
 //! Unsafe: a lookup without a statement.
 
-use crate::catalog::query::{Query};
 use super::argument::{dots, hlc_arg, lane_arg, text_array_arg};
+use crate::catalog::query::Query;
 use crate::catalog::{Feature, StreamTable, lookup, table_label};
 use crate::error::{Result, internal};
 use crate::pg::spi::{Arg, Mode, Row, arg};
-use gundb_core::retention::Removal;
 use gundb_core::hole::{Cause, Hole};
+use gundb_core::retention::Removal;
 use gundb_core::sync::filter::Filter;
 use gundb_core::{Chain, Dot, Hlc, Lane, LaneKey, SiteId, StreamId};
 use gundb_site::versions::{self, Counts, UnknownVersion};
@@ -96,7 +96,9 @@ pub fn dropped_counts(stream: StreamId, entries: &[i64]) -> Result<Counts> {
     }
     let statement = "SELECT entry, count FROM gundb.dropped_key WHERE stream = $1 AND entry = ANY ($2::bigint[])";
     let args = [arg::stream(stream), numbers(entries.iter())];
-    RETENTION_READ.rows(statement, &args, |row| Some((row.int8(1)?, row.int8(2)?.cast_unsigned()))).map(Counts::from_iter)
+    RETENTION_READ
+        .rows(statement, &args, |row| Some((row.int8(1)?, row.int8(2)?.cast_unsigned())))
+        .map(Counts::from_iter)
 }
 
 /// Stores counts, and deletes those that are 0.
@@ -121,7 +123,9 @@ fn numbers(numbers: impl Iterator<Item: ToString>) -> Arg {
 
 /// Returns the stamp from which views show the events of a stream, in the active snapshot.
 pub fn window(stream: &str) -> Result<Option<Hlc>> {
-    Ok(RETENTION_READ.rows("SELECT since FROM gundb.stream_window WHERE stream = $1", &[arg::text(stream)], |row| row.hlc(1))?.pop())
+    Ok(RETENTION_READ
+        .rows("SELECT since FROM gundb.stream_window WHERE stream = $1", &[arg::text(stream)], |row| row.hlc(1))?
+        .pop())
 }
 
 /// Returns true if this site has set a retention for a stream, as of now.
@@ -137,7 +141,10 @@ pub fn drops_events(stream: &str) -> Result<bool> {
 /// Returns the milliseconds of an interval, in which a year has 365.25 days; 0 if it is negative.
 pub fn keep_ms(interval: pg_sys::Datum) -> Result<u64> {
     let statement = "SELECT least(greatest(extract(epoch FROM $1) * 1000, 0), 1e18)::bigint";
-    Ok(RETENTION_READ.rows(statement, &[arg::of(pg_sys::INTERVALOID, Some(interval))], |row| row.int8(1))?.pop().unwrap_or(0) as u64)
+    Ok(RETENTION_READ
+        .rows(statement, &[arg::of(pg_sys::INTERVALOID, Some(interval))], |row| row.int8(1))?
+        .pop()
+        .unwrap_or(0) as u64)
 }
 
 /// Returns the streams that have a window.
@@ -169,17 +176,17 @@ pub fn pulls_of(site: SiteId) -> Result<Vec<Filter>> {
 
 /// Returns the consumers that will read a stream once it has arrived.
 pub fn consumers_awaiting(stream: &str) -> Result<Vec<String>> {
-    RETENTION_READ.rows("SELECT name FROM gundb.consumer_state WHERE coalesce(stream, $1) = $1", &[arg::text(stream)], |row| {
-        row.text(1)
-    })
+    RETENTION_READ.rows(
+        "SELECT name FROM gundb.consumer_state WHERE coalesce(stream, $1) = $1",
+        &[arg::text(stream)],
+        |row| row.text(1),
+    )
 }
 
 /// Returns the ids of the events of a stream that a consumer has parked.
 pub fn parked_ids(consumer: &str, stream: &str) -> Result<BTreeSet<Uuid>> {
     let statement = "SELECT id FROM gundb.consumer_parked WHERE consumer = $1 AND stream = $2 AND NOT is_returned";
-    Ok(BTreeSet::from_iter(RETENTION_READ.rows(statement, &[consumer, stream].map(arg::text), |row| {
-        row.id(1)
-    })?))
+    Ok(BTreeSet::from_iter(RETENTION_READ.rows(statement, &[consumer, stream].map(arg::text), |row| row.id(1))?))
 }
 
 /// Returns the orders to forget of a stream that have no record yet.
@@ -191,15 +198,11 @@ pub fn due_orders(stream: StreamId) -> Result<Vec<Dot>> {
 /// Deletes the events of a removal, and the spans of their transactions. `events` are their dots.
 pub fn delete_old_events(table: &StreamTable, removal: &Removal, events: &[Dot]) -> Result<()> {
     let (Dot { site, lane, seq, .. }, label) = (removal.first.dot, table_label(table.table)?);
-    let range = [
-        arg::site(site),
-        lane_arg(lane)?,
-        arg::int8(seq as i64),
-        arg::int8(removal.anchor.dot.seq as i64),
-    ];
+    let range = [arg::site(site), lane_arg(lane)?, arg::int8(seq as i64), arg::int8(removal.anchor.dot.seq as i64)];
     let statement =
         format!("DELETE FROM ONLY {label} WHERE site = $1 AND lane = $2 AND seq >= $3 AND seq < $4 RETURNING xact");
-    let mut transactions = Query::table_owner(table.table, Mode::Latest).rows(&statement, &range, |row| Some(row.hlc(1)))?;
+    let mut transactions =
+        Query::table_owner(table.table, Mode::Latest).rows(&statement, &range, |row| Some(row.hlc(1)))?;
     if transactions.len() != events.len() {
         return Err(internal(format!("a trigger or policy of {label} keeps old events from being deleted")));
     }
@@ -226,5 +229,3 @@ fn hole(row: Row) -> Option<Hole> {
     let cause = Cause::ALL.into_iter().find(|cause| cause.name() == name)?;
     Some(Hole { anchor, first: number(5)?, hlc: row.hlc(6)?, chain: Chain(row.uuid(7)?), cause })
 }
-
-

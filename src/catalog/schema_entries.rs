@@ -1,8 +1,8 @@
 //! The events of the stream `gundb_schema`, and the reports of sites about them.
 
-use crate::catalog::query::{Query};
+use crate::catalog::query::Query;
 use crate::catalog::staged::by_index;
-use crate::catalog::{self, QualifiedName, StreamKind, Feature};
+use crate::catalog::{self, Feature, QualifiedName, StreamKind};
 use crate::error::{Error, Result, state};
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
 use gundb_core::forget::HASH;
@@ -35,12 +35,7 @@ pub fn schema_stream() -> Result<Option<Oid>> {
 pub fn signed_heads() -> Result<Vec<SignedHead>> {
     read("site, meta->>'head', meta->>'signature', meta ? $1, is_waiting", "true", &[HASH], |row| {
         let text = |column| row.text(column).filter(|_| row.bool(4) == Some(false)).unwrap_or_default();
-        Some(SignedHead {
-            site: row.site(1)?,
-            head: text(2),
-            signature: text(3),
-            is_waiting: row.bool(5)?,
-        })
+        Some(SignedHead { site: row.site(1)?, head: text(2), signature: text(3), is_waiting: row.bool(5)? })
     })
 }
 
@@ -53,7 +48,9 @@ pub fn bodies_of_entry(id: Uuid) -> Result<Vec<String>> {
 fn read<T>(columns: &str, condition: &str, texts: &[&str], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
     let Some(table) = schema_stream()? else { return Ok(Vec::new()) };
     let args = Vec::from_iter(texts.iter().map(|text| arg::text(text)));
-    let from = |query: Query, events: &str| query.filter_map(&format!("SELECT {columns} FROM ({events}) e WHERE {condition}"), &args, &of_row);
+    let from = |query: Query, events: &str| {
+        query.filter_map(&format!("SELECT {columns} FROM ({events}) e WHERE {condition}"), &args, &of_row)
+    };
     let waiting = format!(
         "SELECT s.site, e.id, e.data::jsonb, e.meta::jsonb, true AS is_waiting FROM {WAITING}
           WHERE s.document->'events' @> '[{{\"type\": \"{STEP_REPLACED}\"}}]' AND e.type = '{STEP_REPLACED}' OFFSET 0"
@@ -105,7 +102,10 @@ pub fn first_reports_of(step: u32) -> Result<Vec<(SiteId, Hlc)>> {
 /// Returns true if any site has reported on steps.
 pub fn has_schema_reports() -> Result<bool> {
     let statement = "SELECT FROM gundb.definition WHERE key = $1 AND type = $2 LIMIT 1";
-    Ok(Query::owner(Mode::Latest).needs(Feature::Definitions).count(statement, &[SCHEMA_STREAM, SCHEMA_REPORTED].map(arg::text))? > 0)
+    Ok(Query::owner(Mode::Latest)
+        .needs(Feature::Definitions)
+        .count(statement, &[SCHEMA_STREAM, SCHEMA_REPORTED].map(arg::text))?
+        > 0)
 }
 
 /// Appends an entry. The stream's table is made like a history, which only the extension's owner may use.
@@ -138,12 +138,18 @@ pub fn schema_reports() -> Result<Vec<(SiteId, Hlc, String)>> {
     let statement = "SELECT DISTINCT ON (site) site, hlc, data::text FROM gundb.definition
                       WHERE key = $1 AND type = $2 ORDER BY site, hlc DESC";
     let report = |row: Row| Some((row.site(1)?, row.hlc(2)?, row.text(3)?));
-    Query::owner(Mode::Latest).needs(Feature::Definitions).rows(statement, &[SCHEMA_STREAM, SCHEMA_REPORTED].map(arg::text), report)
+    Query::owner(Mode::Latest).needs(Feature::Definitions).rows(
+        statement,
+        &[SCHEMA_STREAM, SCHEMA_REPORTED].map(arg::text),
+        report,
+    )
 }
 
 /// Returns the events that each peer is known to hold.
 pub fn clocks_of_peers() -> Result<Vec<Clock>> {
-    Query::owner(Mode::Latest).unlogged().filter_map("SELECT holds FROM gundb.peer_state", &[], |row| row.clock(1).ok()?)
+    Query::owner(Mode::Latest)
+        .unlogged()
+        .filter_map("SELECT holds FROM gundb.peer_state", &[], |row| row.clock(1).ok()?)
 }
 
 /// Like [`clocks_of_peers`], for those that may bring this site its own events.

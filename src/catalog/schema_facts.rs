@@ -1,10 +1,10 @@
 //! The application's objects, as the steps of a schema see them.
 
-use crate::catalog::query::{Query};
 use crate::catalog::argument::texts;
-use crate::catalog::tracked_schemas::{IS_PLAIN_TABLE};
+use crate::catalog::query::Query;
+use crate::catalog::tracked_schemas::IS_PLAIN_TABLE;
 use crate::error::Result;
-use crate::pg::spi::{arg, Mode};
+use crate::pg::spi::{Mode, arg};
 use crate::state::step::ShapedTable;
 use gundb_core::migration::Shapes;
 use pgrx::pg_sys::Oid;
@@ -98,7 +98,9 @@ pub fn relation_facts(relation: Oid) -> Result<Option<RelationFacts>> {
 
 /// Returns the name of a function among the [objects](super::schema_objects).
 pub fn function_object(function: Oid) -> Result<String> {
-    let names = Query::caller(Mode::Latest).rows("SELECT 'function ' || $1::regprocedure", &[arg::oid(function)], |row| row.text(1))?;
+    let names =
+        Query::caller(Mode::Latest)
+            .rows("SELECT 'function ' || $1::regprocedure", &[arg::oid(function)], |row| row.text(1))?;
     Ok(names.concat())
 }
 
@@ -128,7 +130,8 @@ pub fn touched_since(objects: &BTreeSet<String>, command: u32) -> Result<Vec<Tou
                        ) t (writer, command, is_replaced)
          WHERE age(t.writer) <= 0 AND t.command::text::bigint >= $2 GROUP BY 1 ORDER BY 1";
     let args = [texts(objects.iter().map(|name| Some(name.as_str()))), arg::int8(command.into())];
-    Query::caller(Mode::Latest).rows(statement, &args, |row| Some(Touched { object: row.text(1)?, is_replaced: row.bool(2)? }))
+    Query::caller(Mode::Latest)
+        .rows(statement, &args, |row| Some(Touched { object: row.text(1)?, is_replaced: row.bool(2)? }))
 }
 
 pub fn has_extension(name: &str) -> Result<bool> {
@@ -137,7 +140,8 @@ pub fn has_extension(name: &str) -> Result<bool> {
 
 /// Returns the qualified names of all materialized views.
 pub fn materialized_views() -> Result<Vec<String>> {
-    Query::caller(Mode::Latest).rows("SELECT oid::regclass::text FROM pg_class WHERE relkind = 'm'", &[], |row| row.text(1))
+    Query::caller(Mode::Latest)
+        .rows("SELECT oid::regclass::text FROM pg_class WHERE relkind = 'm'", &[], |row| row.text(1))
 }
 
 /// Returns the caller's materialized views that have never been filled, in the order of their creation.

@@ -1,8 +1,8 @@
 //! The tables in which frameworks list the migrations that have run.
 
-use crate::catalog::query::{Query};
+use crate::catalog::query::Query;
 use crate::catalog::schema_facts::IS_OF_APPLICATION;
-use crate::catalog::tracked_schemas::{IS_PLAIN_TABLE};
+use crate::catalog::tracked_schemas::IS_PLAIN_TABLE;
 use crate::catalog::{is_tracked, quote_literal};
 use crate::error::Result;
 use crate::pg::guc::{GucGuard, ReplicaRole};
@@ -60,7 +60,10 @@ fn write_list(name: &str, condition: &str, rows: &str) -> Result<Option<i64>> {
     let sequences = "SELECT format('SELECT setval(%L, max(%I)) FROM %s', s, a.attname, $1)
                        FROM pg_attribute a, pg_get_serial_sequence($1, a.attname) s
                       WHERE a.attrelid = $1::regclass AND a.attnum > 0 AND NOT a.attisdropped AND s IS NOT NULL";
-    let Some(label) = Query::caller(Mode::Latest).filter_map("SELECT to_regclass($1)::text", &[arg::text(name)], |row| row.text(1))?.pop() else {
+    let Some(label) = Query::caller(Mode::Latest)
+        .filter_map("SELECT to_regclass($1)::text", &[arg::text(name)], |row| row.text(1))?
+        .pop()
+    else {
         return Ok(None);
     };
     let rows = format!("jsonb_populate_recordset(NULL::{label}, {})", quote_literal(rows));
@@ -73,5 +76,5 @@ fn write_list(name: &str, condition: &str, rows: &str) -> Result<Option<i64>> {
     // As for other rows that arrive: a foreign key may lead to a table that has yet to get its rows.
     let _replica = ReplicaRole::assume();
     Query::caller(Mode::Write).run_all_once(statements)?;
-Ok(Query::caller(Mode::Write).rows_once(&format!("SELECT count(*) FROM {label}"), |row| row.int8(1))?.pop())
+    Ok(Query::caller(Mode::Write).rows_once(&format!("SELECT count(*) FROM {label}"), |row| row.int8(1))?.pop())
 }

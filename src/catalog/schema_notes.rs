@@ -1,9 +1,9 @@
 //! The notes in `gundb.schema_note`: whom this site follows, and how far it has got.
 
-use crate::catalog::query::{Query};
 use crate::catalog::Feature;
+use crate::catalog::query::Query;
 use crate::error::{Result, internal};
-use crate::pg::spi::{arg, Mode};
+use crate::pg::spi::{Mode, arg};
 use gundb_core::migration::Position;
 pub use gundb_core::migration::duty::SchemaStage;
 use serde::de::DeserializeOwned;

@@ -2,11 +2,11 @@
 //!
 //! Must hold: reading them waits for no lock. Two transactions that each alter a table would otherwise deadlock.
 
-use crate::catalog::query::{Query};
+use crate::catalog::query::Query;
 use crate::catalog::schema_roles::trusted_roles_query;
 use crate::error::Result;
 use crate::pg::guc::GucGuard;
-use crate::pg::spi::{as_owner, Mode};
+use crate::pg::spi::{Mode, as_owner};
 use gundb_core::migration::objects::{Fact, Objects};
 
 /// The objects of the application. Partitions, also detached ones, and sequences are each site's own.
@@ -122,7 +122,8 @@ pub fn schema_objects() -> Result<Objects> {
     let _strings = GucGuard::new(c"standard_conforming_strings", c"on");
     let _jit = GucGuard::new(c"jit", c"off");
     let read = || {
-        Query::caller(Mode::Latest).rows(&statement, &[], |row| {
+        // An object that is dropped meanwhile gives NULL.
+ Query::caller(Mode::Latest).filter_map(&statement, &[], |row| {
             let (flags, is_foreign) = (row.text(2)?, row.bool(5) == Some(true));
             Some((row.text(1)?, Fact { flags, text: row.text(3), role: row.text(4), is_optional: false, is_foreign }))
         })

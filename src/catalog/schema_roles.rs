@@ -1,10 +1,10 @@
 //! The roles that may make the steps of a schema, and run them.
 
-use crate::catalog::query::{Query};
+use crate::catalog::query::Query;
 use crate::catalog::text_array_arg;
 use crate::error::Result;
 use crate::pg::roles_in_ddl::Revocation;
-use crate::pg::spi::{Row, arg, Mode};
+use crate::pg::spi::{Mode, Row, arg};
 use pgrx::pg_sys::Oid;
 use std::collections::BTreeSet;
 
@@ -18,7 +18,11 @@ const OWNERS: &str = "
     TABLE owner UNION ALL SELECT datdba FROM pg_database WHERE datname = current_database() AND NOT EXISTS (TABLE owner)";
 
 pub fn schema_owners() -> Result<Vec<String>> {
-    Query::caller(Mode::Latest).rows(&format!("SELECT pg_get_userbyid(oid)::text FROM ({OWNERS}) o ORDER BY 1"), &[], |row| row.text(1))
+    Query::caller(Mode::Latest).rows(
+        &format!("SELECT pg_get_userbyid(oid)::text FROM ({OWNERS}) o ORDER BY 1"),
+        &[],
+        |row| row.text(1),
+    )
 }
 
 /// Returns the query for the oids of the roles that have the rights of one of the [`schema_owners`].
@@ -56,7 +60,9 @@ pub fn is_revoked(Revocation { objects, grantees, privileges }: &Revocation) -> 
 
 /// Returns true if the caller has the rights of all [`schema_owners`].
 pub fn owns_schema() -> Result<bool> {
-    Ok(Query::caller(Mode::Latest).count(&format!("SELECT FROM ({OWNERS}) o WHERE NOT pg_has_role(oid, 'USAGE')"), &[])? == 0)
+    Ok(Query::caller(Mode::Latest)
+        .count(&format!("SELECT FROM ({OWNERS}) o WHERE NOT pg_has_role(oid, 'USAGE')"), &[])?
+        == 0)
 }
 
 /// Returns a tracked table if the role owns none of them.
@@ -106,7 +112,10 @@ pub fn confined_role(name: &str) -> Result<core::result::Result<Oid, String>> {
                             THEN 'may not connect to this database' END)
           FROM pg_roles o WHERE o.rolname = $1";
     let verdict = |row: Row| row.text(2).map(Err).or_else(|| row.oid(1).map(Ok));
-    let verdict = Query::caller(Mode::Latest).rows(statement, &[arg::text(name)], verdict)?.pop().unwrap_or(Err("does not exist".to_owned()));
+    let verdict = Query::caller(Mode::Latest)
+        .rows(statement, &[arg::text(name)], verdict)?
+        .pop()
+        .unwrap_or(Err("does not exist".to_owned()));
     Ok(verdict.map_err(|why| format!("role \"{name}\" {why}")))
 }
 

@@ -1,10 +1,10 @@
 //! The children of tables with scopes: their column, their triggers and their parents.
 
-use crate::catalog::query::{Query};
+use crate::catalog::query::Query;
 use crate::catalog::{quote_identifier, rows_label, table_label};
 use crate::error::Result;
 use crate::pg::activity::is_own_transaction;
-use crate::pg::spi::{self, Arg, Mode, arg, Row};
+use crate::pg::spi::{self, Arg, Mode, Row, arg};
 use pgrx::pg_sys::Oid;
 
 /// The column in which a child has its parent's scope.
@@ -20,7 +20,7 @@ pub fn add_scope_column(child: Oid) -> Result<()> {
         return Ok(());
     }
     let statement = format!("ALTER TABLE {} ADD {SCOPE_COLUMN} text", table_label(child)?);
-Query::table_owner(child, Mode::Write).run_once(&statement)
+    Query::table_owner(child, Mode::Write).run_once(&statement)
 }
 
 pub fn create_scope_triggers(child: Oid) -> Result<()> {
@@ -95,7 +95,7 @@ pub fn count_references(table: Oid, Reference { parent, by, to }: &Reference, co
     let (child, parent, joined) = (rows_label(table)?, rows_label(*parent)?, join_condition(("c", by), ("p", to)));
     let statement = format!("SELECT count(*) FROM {child} c JOIN {parent} p ON {joined} WHERE {condition}");
     let count = Query::table_owner(table, Mode::Read).rows_once(&statement, |row| row.int8(1))?.pop();
-Ok(count.unwrap_or(0).unsigned_abs())
+    Ok(count.unwrap_or(0).unsigned_abs())
 }
 
 /// Counts the rows of a table by the value of an expression, in which the table has the alias `c`.
@@ -121,7 +121,11 @@ pub fn equality_of(kind: Oid) -> Result<String> {
     let statement = "SELECT format('OPERATOR(%s.=)', oprnamespace::regnamespace) FROM pg_operator JOIN pg_type t ON t.oid = $1
                       WHERE (oprname, oprleft, oprright, oprnamespace, oprowner) = ('=', $1, $1, typnamespace, typowner)";
     let is_built_in = kind.to_u32() < pgrx::pg_sys::FirstNormalObjectId;
-    let own = if is_built_in { None } else { Query::caller(Mode::Latest).rows(statement, &[arg::oid(kind)], |row| row.text(1))?.pop() };
+    let own = if is_built_in {
+        None
+    } else {
+        Query::caller(Mode::Latest).rows(statement, &[arg::oid(kind)], |row| row.text(1))?.pop()
+    };
     Ok(own.unwrap_or("=".to_owned()))
 }
 
@@ -132,21 +136,22 @@ impl Kinship {
     /// Returns the scope of a parent, if that exists. With `locks`, it cannot move until the transaction ends.
     pub fn scope_of_parent(&self, values: Typed, locks: bool) -> Result<Option<Option<String>>> {
         let (query, args) = self.parent_query(&format!("{}::text", self.scope), values)?;
-        let run = |query: &str| Query::table_owner(self.parent, Mode::Latest).first(query, &args, |row| Some(row.text(1)));
- // Such a lock is granted on a version that another transaction has replaced meanwhile.
- if locks && run(&format!("{query} FOR KEY SHARE"))?.is_none() { Ok(None) } else { run(&query) }
-}
+        let run =
+            |query: &str| Query::table_owner(self.parent, Mode::Latest).first(query, &args, |row| Some(row.text(1)));
+        // Such a lock is granted on a version that another transaction has replaced meanwhile.
+        if locks && run(&format!("{query} FOR KEY SHARE"))?.is_none() { Ok(None) } else { run(&query) }
+    }
 
     /// Returns the texts that a parent has in some columns without NULL, if it exists.
     pub fn texts_of_parent(&self, columns: &[String], values: Typed) -> Result<Option<Vec<String>>> {
         let (query, args) = self.parent_query(&format!("ARRAY[{}::text]", columns.join("::text, ")), values)?;
         Query::table_owner(self.parent, Mode::Latest).value(&query, &args, Row::text_array)
-}
+    }
 
     /// Waits for the transactions that are giving a parent children, and keeps further ones out.
     pub fn lock_parent(&self, values: Typed) -> Result<()> {
         let (query, args) = self.parent_query(&format!("{}::text", self.scope), values)?;
-        Query::table_owner(self.parent, Mode::Latest).run( &format!("{query} FOR UPDATE"), &args)
+        Query::table_owner(self.parent, Mode::Latest).run(&format!("{query} FOR UPDATE"), &args)
     }
 
     /// Updates the children that a parent has in a scope, so that their trigger reads the parent again.
@@ -158,7 +163,7 @@ impl Kinship {
             rows_label(self.child)?,
             args.len()
         );
-        Query::table_owner(self.child, Mode::Latest).run( &statement, &args)
+        Query::table_owner(self.child, Mode::Latest).run(&statement, &args)
     }
 
     /// Returns the scopes in which the active snapshot shows children of a parent. A child that this transaction has
@@ -172,7 +177,7 @@ impl Kinship {
         );
         let is_placed = |row: &spi::Row| row.int8(2).is_none_or(|writer| !is_own_transaction(writer as u32));
         Query::table_owner(self.child, Mode::Read).filter_map(&query, &args, |row| is_placed(&row).then(|| row.text(1)))
-}
+    }
 
     /// Gives all children the scopes of their parents.
     pub fn fill(&self) -> Result<()> {
@@ -181,7 +186,7 @@ impl Kinship {
         let statement = format!(
             "UPDATE {child} c SET {SCOPE_COLUMN} = p.{scope}::text FROM {parent} p WHERE {is_parent} AND {differs}"
         );
-        Query::table_owner(self.child, Mode::Latest).run( &statement, &[])
+        Query::table_owner(self.child, Mode::Latest).run(&statement, &[])
     }
 
     /// Returns the query for the key and the parent's key of each child `c` that meets a condition, and whose parent is
@@ -220,7 +225,8 @@ impl Kinship {
 /// Sets the scope of one child to NULL. `key` has the quoted name and the operator of equality of each column.
 pub fn clear_scope(child: Oid, key: &[(String, String)], values: Typed) -> Result<()> {
     let (condition, args) = condition(key.iter().map(|(column, equals)| (column, equals)), values);
-    Query::table_owner(child, Mode::Latest).run( &format!("UPDATE {} SET {SCOPE_COLUMN} = NULL WHERE {condition}", rows_label(child)?), &args)
+    Query::table_owner(child, Mode::Latest)
+        .run(&format!("UPDATE {} SET {SCOPE_COLUMN} = NULL WHERE {condition}", rows_label(child)?), &args)
 }
 
 /// Plans are kept by their text, so that has the types.
@@ -232,5 +238,3 @@ fn condition<'a>(columns: impl Iterator<Item = (&'a String, &'a String)>, values
     let (tests, args): (Vec<_>, _) = tests.unzip();
     (tests.join(" AND "), args)
 }
-
-

@@ -1,7 +1,7 @@
 //! Scopes: their declarations, and the tables of their streams.
 
-use crate::catalog::scope_names::scoped;
 use crate::catalog::Feature;
+use crate::catalog::scope_names::scoped;
 use crate::catalog::tracked_definitions::read;
 use crate::error::{Error, Result, state};
 use crate::pg::spi::{Arg, arg};

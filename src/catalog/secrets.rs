@@ -10,12 +10,12 @@
 //!
 //! Unsafe: those functions, and the text of the running statement.
 
-use crate::catalog::query::{Query};
 use crate::catalog::Feature;
+use crate::catalog::query::Query;
 use crate::error::{Result, internal};
 use crate::pg::boundary::try_pg;
 use crate::pg::random;
-use crate::pg::spi::{Mode, arg, as_owner, Row};
+use crate::pg::spi::{Mode, Row, arg, as_owner};
 use core::ffi::{CStr, c_char, c_int};
 use gundb_trust::stored;
 use pgrx::pg_sys::{self, Oid};
@@ -63,9 +63,8 @@ fn option_of(peer: &str) -> String {
 
 /// Returns the options of the mapping as PostgreSQL stores them, `name=value`; None if there is no mapping.
 fn options(server: Oid) -> Result<Option<Vec<String>>> {
-    let statement =
-                    "SELECT coalesce(umoptions, '{}') FROM pg_catalog.pg_user_mappings WHERE srvid = $1 AND umuser = 0";
-                Query::owner(Mode::Read).as_of_now().value(statement, &[arg::oid(server)], Row::text_array)
+    let statement = "SELECT coalesce(umoptions, '{}') FROM pg_catalog.pg_user_mappings WHERE srvid = $1 AND umuser = 0";
+    Query::owner(Mode::Read).as_of_now().value(statement, &[arg::oid(server)], Row::text_array)
 }
 
 fn find<'a>(options: &'a [String], name: &str) -> Option<&'a str> {
@@ -241,7 +240,7 @@ pub fn conceal_statement(shown: &'static CStr) {
 
 fn secret_in_table(peer: &str) -> Result<Option<String>> {
     let statement = "SELECT secret FROM gundb.peer_secret WHERE name = $1";
-        Query::owner(Mode::Read).as_of_now().value(statement, &[arg::text(peer)], Row::text)
+    Query::owner(Mode::Read).as_of_now().value(statement, &[arg::text(peer)], Row::text)
 }
 
 fn set_secret_in_table(peer: &str, secret: Option<&str>) -> Result<()> {

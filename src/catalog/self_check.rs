@@ -1,7 +1,7 @@
 //! Results of the self-check (`gundb.walk`, `gundb.differing_key`), and the statements with which it reads a view.
 
-use crate::catalog::query::{Query};
 use crate::catalog::argument::texts;
+use crate::catalog::query::Query;
 use crate::catalog::tables::quote_identifier;
 use crate::catalog::view_keys::{has_new_key, key_as_text, unnested};
 use crate::catalog::view_rows::sql_type;
@@ -125,6 +125,3 @@ pub fn view_keys_in(view: &View, relation: Oid, blocks: Range<u32>) -> Result<Ve
     let bounds = [blocks.start, blocks.end].map(|block| Some(format!("({block},0)"))).to_vec();
     as_table_owner(relation, || read_rows(&statement, &[bounds], view.key.0.len()))
 }
-
-
-

@@ -1,8 +1,8 @@
 //! Shared views: their definitions, and what this site has done about each.
 
-use crate::catalog::query::{Query};
 use crate::catalog::Feature;
 use crate::catalog::definitions::define;
+use crate::catalog::query::Query;
 use crate::error::Result;
 use crate::pg::spi::{Mode, Row, arg};
 use gundb_core::view::shared::{SharedView, SharedViews, VIEW_DEFINED};
@@ -47,7 +47,7 @@ pub fn define_view(view: &SharedView) -> Result<()> {
 pub fn share(name: &str) -> Result<Share> {
     let statement = "SELECT relation::oid, settled, problem FROM gundb.view_share WHERE name = $1";
     let share = |row: Row| Some(Share { relation: row.oid(1), settled: row.text(2), problem: row.text(3) });
- Query::owner(Mode::Read).as_of_now().first(statement, &[arg::text(name)], share).map(Option::unwrap_or_default)
+    Query::owner(Mode::Read).as_of_now().first(statement, &[arg::text(name)], share).map(Option::unwrap_or_default)
 }
 
 /// Records what this site has done about a shared view.
@@ -104,8 +104,9 @@ pub fn reserve_for(relation: Oid, owner: Oid) -> Result<()> {
         SELECT pg_catalog.format('ALTER TABLE %s OWNER TO %s', c.oid::regclass, $2::regrole), 2
           FROM pg_catalog.pg_class c WHERE c.oid = $1 AND c.relowner <> $2
          ORDER BY 2";
-    let statements = Query::owner(Mode::Latest).rows(statements, &[arg::oid(relation), arg::oid(owner)], |row| row.text(1))?;
-Query::owner(Mode::Write).run_all_once(statements)
+    let statements =
+        Query::owner(Mode::Latest).rows(statements, &[arg::oid(relation), arg::oid(owner)], |row| row.text(1))?;
+    Query::owner(Mode::Write).run_all_once(statements)
 }
 
 /// Returns whether a view follows a definition that another site has written.
@@ -135,6 +136,8 @@ pub fn relation_named(parts: &[String]) -> Result<Option<Oid>> {
 
 /// Returns whether the database sorts texts, and whether it changes their case, otherwise than views do.
 pub fn collation_differs() -> Result<[bool; 2]> {
-let differences = |row: Row| Some([row.bool(1)?, row.bool(2)?]);
-Ok(Query::caller(Mode::Read).first("SELECT 'a'::text < 'B', upper('äßi') <> 'ÄßI'", &[], differences)?.unwrap_or_default())
+    let differences = |row: Row| Some([row.bool(1)?, row.bool(2)?]);
+    Ok(Query::caller(Mode::Read)
+        .first("SELECT 'a'::text < 'B', upper('äßi') <> 'ÄßI'", &[], differences)?
+        .unwrap_or_default())
 }

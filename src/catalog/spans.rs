@@ -2,8 +2,8 @@
 //!
 //! Unsafe: lookups without a statement.
 
-use crate::catalog::query::{Query};
 use super::argument::{hlcs, int8s, uuids};
+use crate::catalog::query::Query;
 use crate::catalog::{Feature, hlc_arg, lookup};
 use crate::error::Result;
 use crate::pg::datum::{self, stored_hlc, to_stored, uuid_bytes};
@@ -76,12 +76,14 @@ fn record_unpacked(Span { site, xact, greatest, streams }: &Span) -> Result<()> 
 /// Takes a stream out of the spans of these transactions, since it has none of their events any more.
 pub(super) fn delete_spans_of(site: &SiteId, stream: StreamId, xacts: Vec<Option<Hlc>>) -> Result<()> {
     let args = [arg::site(*site), arg::stream(stream), hlcs(xacts.into_iter())?];
-    Query::owner(Mode::Latest).run("DELETE FROM gundb.span WHERE site = $1 AND stream = $2 AND xact = ANY ($3)", &args)?;
+    Query::owner(Mode::Latest)
+        .run("DELETE FROM gundb.span WHERE site = $1 AND stream = $2 AND xact = ANY ($3)", &args)?;
     if !Feature::PackedSpans.is_installed() {
         return Ok(());
     }
     let which = "site = $1 AND xact = ANY ($3) AND position(uuid_send($2) IN streams) % 20 = 1";
-    Query::owner(Mode::Latest).run(&format!("DELETE FROM gundb.packed_span WHERE {which} AND length(streams) = 20"), &args)?;
+    Query::owner(Mode::Latest)
+        .run(&format!("DELETE FROM gundb.packed_span WHERE {which} AND length(streams) = 20"), &args)?;
     let rest = "overlay(streams PLACING '' FROM position(uuid_send($2) IN streams) FOR 20)";
     Query::owner(Mode::Latest).run(&format!("UPDATE gundb.packed_span SET streams = {rest} WHERE {which}"), &args)
 }
@@ -133,4 +135,3 @@ pub fn spans(site: &SiteId, xacts: &BTreeSet<Hlc>) -> Result<Vec<(Hlc, Hlc)>> {
     }
     Ok(found.into_iter().collect())
 }
-

@@ -1,9 +1,9 @@
 //! Waiting and refused transactions of other sites. Each statement processes a whole delivery.
 
-use crate::catalog::query::{Query, required};
 use crate::catalog::Feature;
 use crate::catalog::argument::{chains, dots, hlcs, int8s, texts, uuids};
-use crate::error::{Result};
+use crate::catalog::query::{Query, required};
+use crate::error::Result;
 use crate::pg::datum;
 use crate::pg::spi::{self, Mode, Row, arg};
 use gundb_core::{Chain, Clock, Dot, Hlc, SiteId, StreamId, TransactionId};
@@ -142,7 +142,19 @@ fn read_staged(which: &str, argument: spi::Arg) -> Result<Vec<Staged>> {
            FROM gundb.staged WHERE {which} ORDER BY greatest, site, run"
     );
     Query::owner(Mode::Read).as_of_now().rows(&statement, &[argument], |row| {
- Some(Staged { id: TransactionId { site: row.site(1)?, run: row.run(2)?, xact: row.hlc(3)? }, dot: row.dot(8)?, accepted: row.bool(4)?, is_trusted: row.bool(12), greatest: row.hlc(11)?, document: row.text(5)?, stream: row.stream(6), until: row.hlc(7), kind: row.text(9)?, reason: row.text(10)?, }) })
+        Some(Staged {
+            id: TransactionId { site: row.site(1)?, run: row.run(2)?, xact: row.hlc(3)? },
+            dot: row.dot(8)?,
+            accepted: row.bool(4)?,
+            is_trusted: row.bool(12),
+            greatest: row.hlc(11)?,
+            document: row.text(5)?,
+            stream: row.stream(6),
+            until: row.hlc(7),
+            kind: row.text(9)?,
+            reason: row.text(10)?,
+        })
+    })
 }
 
 /// Deletes transactions that wait no longer. The first event identifies one further, since its streams may have arrived
@@ -154,7 +166,7 @@ pub fn unstage(all: &[(TransactionId, Dot)]) -> Result<()> {
     let args = keys_of(all)?;
     let statement = "DELETE FROM gundb.staged AS s USING unnest($1, $2, $3, $4) AS done (site, run, xact, dot)
                   WHERE s.site = done.site AND s.run = done.run AND s.xact = done.xact AND s.dot = done.dot";
-by_index(|| Query::owner(Mode::Write).run(statement, &args))
+    by_index(|| Query::owner(Mode::Write).run(statement, &args))
 }
 
 /// Returns true if all of these transactions wait, as of now.
@@ -218,10 +230,10 @@ pub struct StagedLeft {
 
 /// Returns whether any transactions wait, as of now.
 pub fn staged_left() -> Result<StagedLeft> {
-let statement = "SELECT EXISTS (SELECT FROM gundb.staged),
+    let statement = "SELECT EXISTS (SELECT FROM gundb.staged),
                             EXISTS (SELECT FROM gundb.staged WHERE kind <> 'behind' AND kind = 'table')";
- let left = |row: Row| Some(StagedLeft { is_any: row.bool(1)?, is_refused: row.bool(2)? });
- required(by_index(|| Query::owner(Mode::Read).as_of_now().first(statement, &[], left))?, statement)
+    let left = |row: Row| Some(StagedLeft { is_any: row.bool(1)?, is_refused: row.bool(2)? });
+    required(by_index(|| Query::owner(Mode::Read).as_of_now().first(statement, &[], left))?, statement)
 }
 
 /// Returns the reason why a transaction waits whose first event a clock covers, if there is one, as of now.
@@ -250,7 +262,11 @@ pub fn why_staged(clock: &Clock) -> Result<Option<String>> {
 
 /// Returns the number of waiting transactions, as of now.
 pub fn staged_count() -> Result<i64> {
-Ok(Query::owner(Mode::Read).as_of_now().rows("SELECT count(*) FROM gundb.staged", &[], |row| row.int8(1))?.pop().unwrap_or(0))
+    Ok(Query::owner(Mode::Read)
+        .as_of_now()
+        .rows("SELECT count(*) FROM gundb.staged", &[], |row| row.int8(1))?
+        .pop()
+        .unwrap_or(0))
 }
 
 /// Locks the tables of waiting and refused transactions exclusively. Must precede locks on streams, the order in which
@@ -295,7 +311,7 @@ pub fn record_refused(all: &[Refused]) -> Result<()> {
                  SELECT DISTINCT ON (dot, chain) dot, chain, kind, reason, transaction::jsonb
                    FROM unnest($1, $2, $3, $4, $5) AS new (dot, chain, kind, reason, transaction)
                  ON CONFLICT (dot, chain) DO UPDATE SET tries = r.tries + 1";
-Query::owner(Mode::Write).run(statement, &args)
+    Query::owner(Mode::Write).run(statement, &args)
 }
 
 /// Returns the tables of the streams in which transactions of these sites wait because a table has refused them.
@@ -303,5 +319,5 @@ pub fn refusing_tables(sites: &BTreeSet<SiteId>) -> Result<Vec<pgrx::pg_sys::Oid
     let statement = "SELECT DISTINCT s.site, t.relid::oid FROM gundb.staged s, gundb.stream_table t
                       WHERE s.kind = 'table' AND gundb.stream_id(t.name) IN (s.stream, gundb.stream_of(s.dot)) ORDER BY 2";
     let table = |row: Row| row.oid(2).filter(|_| row.site(1).is_some_and(|site| sites.contains(&site)));
- by_index(|| Query::owner(Mode::Latest).filter_map(statement, &[], table))
+    by_index(|| Query::owner(Mode::Latest).filter_map(statement, &[], table))
 }

@@ -1,7 +1,7 @@
 //! The statements by which a follower fits the rows of its tables to a step.
 
-use crate::catalog::query::{Query};
 use crate::catalog::argument::texts;
+use crate::catalog::query::Query;
 use crate::catalog::table_label;
 use crate::error::Result;
 use crate::pg::guc::ReplicaRole;
@@ -37,13 +37,14 @@ pub fn take_default_rows(table: Oid) -> Result<Option<DefaultRows>> {
           FROM pg_partitioned_table p JOIN pg_attribute a ON a.attrelid = p.partrelid
          WHERE p.partrelid = $1 AND p.partdefid <> 0 AND a.attnum > 0 AND NOT a.attisdropped AND a.attgenerated = ''
          GROUP BY p.partrelid, p.partdefid";
-    let Some((delete, insert)) = Query::caller(Mode::Latest).rows(statement, &[arg::oid(table)], |row| row.text(1).zip(row.text(2)))?.pop()
+    let Some((delete, insert)) =
+        Query::caller(Mode::Latest).rows(statement, &[arg::oid(table)], |row| row.text(1).zip(row.text(2)))?.pop()
     else {
         return Ok(None);
     };
     let _replica = ReplicaRole::assume();
     let rows = spi::without_forced_row_security(|| Query::caller(Mode::Write).rows_once(&delete, |row| row.text(1)))?;
-Ok(Some(DefaultRows { insert, rows }))
+    Ok(Some(DefaultRows { insert, rows }))
 }
 
 impl DefaultRows {

@@ -1,7 +1,7 @@
 //! Streams: their tables, locks, privileges and triggers.
 
-use crate::catalog::query::{Query};
 use crate::catalog::extension;
+use crate::catalog::query::Query;
 use crate::error::{Error, Result, state};
 use crate::pg::boundary::try_pg;
 use crate::pg::relation;
@@ -24,7 +24,10 @@ pub struct StreamTable {
 
 /// Returns all streams that have a table here, by name.
 pub fn streams() -> Result<Vec<StreamTable>> {
-Query::caller(Mode::Read).rows("SELECT name, relid FROM gundb.stream_table ORDER BY name", &[], |row| { let name = row.text(1)?; Some(StreamTable { stream: StreamId::of_name(&name), name, table: row.oid(2)? }) })
+    Query::caller(Mode::Read).rows("SELECT name, relid FROM gundb.stream_table ORDER BY name", &[], |row| {
+        let name = row.text(1)?;
+        Some(StreamTable { stream: StreamId::of_name(&name), name, table: row.oid(2)? })
+    })
 }
 
 /// All streams that have a table here, by name.
@@ -168,7 +171,10 @@ pub fn stream_table(name: &str) -> Result<Option<Oid>> {
           WHERE c.relname = $1::pg_catalog.name AND t.name = $1";
     const AMONG_ALL: &str = "SELECT relid FROM gundb.stream_table WHERE name = $1";
     let find = |statement| Query::caller(Mode::Read).value(statement, &[arg::text(name)], Row::oid);
- spi::with_latest_snapshot(|| match find(NAMED_LIKE_IT)? { None if !tables_naming(name)?.is_empty() => find(AMONG_ALL), found => Ok(found), })
+    spi::with_latest_snapshot(|| match find(NAMED_LIKE_IT)? {
+        None if !tables_naming(name)?.is_empty() => find(AMONG_ALL),
+        found => Ok(found),
+    })
 }
 
 /// Returns the tables whose stamp trigger names a stream, as of now. Among thousands of streams this is several times
@@ -183,8 +189,11 @@ pub fn tables_naming(name: &str) -> Result<Vec<Oid>> {
 /// Returns the ids that a stream's table has more than once.
 pub fn repeated_ids(table: Oid, label: &str, at: Visibility) -> Result<BTreeSet<Uuid>> {
     let statement = format!("SELECT id FROM ONLY {label} GROUP BY id HAVING count(*) > 1");
-    let query = match at { Visibility::Latest => Query::table_owner(table, Mode::Read).as_of_now(), Visibility::Snapshot => Query::table_owner(table, Mode::Read), };
- query.collect(&statement, &[], |row| row.id(1))
+    let query = match at {
+        Visibility::Latest => Query::table_owner(table, Mode::Read).as_of_now(),
+        Visibility::Snapshot => Query::table_owner(table, Mode::Read),
+    };
+    query.collect(&statement, &[], |row| row.id(1))
 }
 
 /// Returns whether a table belongs to a stream.
@@ -222,8 +231,8 @@ pub fn stream_of_trigger(trigger: Oid) -> Result<Option<Needed>> {
                     AND NOT EXISTS (
                             SELECT FROM needed other
                              WHERE other.stamps = t.stamps AND other.tgtype = t.tgtype AND other.oid <> t.oid)";
-let needed = |row: Row| Some(Needed { label: row.text(1)?, name: row.text(2)?, stamps: row.bool(3)? });
-            Query::caller(Mode::Read).as_of_now().first(statement, &[arg::oid(trigger)], needed)
+    let needed = |row: Row| Some(Needed { label: row.text(1)?, name: row.text(2)?, stamps: row.bool(3)? });
+    Query::caller(Mode::Read).as_of_now().first(statement, &[arg::oid(trigger)], needed)
 }
 
 /// Sets gundb's triggers on one table or all tables to ENABLE ALWAYS again. `pg_restore --disable-triggers`, for
@@ -236,11 +245,12 @@ pub fn repair_triggers(table: Option<Oid>) -> Result<()> {
               WHERE t.tgrelid = coalesce($1, t.tgrelid) AND NOT t.tgisinternal
                 AND (t.tgenabled IN ('O', 'R') OR t.tgenabled = 'D' AND p.proname = 'track')
                 AND p.proname IN ('stamp', 'guard', 'maintain', 'guard_view', 'track', 'guard_tracked')";
-let found = Query::caller(Mode::Write).rows(statement, &[arg::oid_or_null(table)], |row| Some((row.text(1)?, row.text(2)?)))?;
-        for (table, trigger) in found {
-            Query::caller(Mode::Write).run_once(&format!("ALTER TABLE {table} ENABLE ALWAYS TRIGGER {trigger}"))?;
-        }
-        Ok(())
+    let found = Query::caller(Mode::Write)
+        .rows(statement, &[arg::oid_or_null(table)], |row| Some((row.text(1)?, row.text(2)?)))?;
+    for (table, trigger) in found {
+        Query::caller(Mode::Write).run_once(&format!("ALTER TABLE {table} ENABLE ALWAYS TRIGGER {trigger}"))?;
+    }
+    Ok(())
 }
 
 /// Returns the stream's table if gundb finds events by this index: the primary key, or the one on id.
@@ -254,15 +264,18 @@ pub fn table_found_by(index: Oid) -> Result<Option<String>> {
                    JOIN pg_catalog.pg_attribute a ON a.attrelid = i.indrelid AND a.attname = 'id'
                   WHERE i.indexrelid = $1
                     AND (i.indisprimary OR i.indisunique AND i.indkey[0] = a.attnum AND i.indexprs IS NOT NULL)";
-Query::caller(Mode::Read).as_of_now().value(statement, &[arg::oid(index), arg::oid(parent)], Row::text)
+    Query::caller(Mode::Read).as_of_now().value(statement, &[arg::oid(index), arg::oid(parent)], Row::text)
 }
 
 /// Returns whether the caller owns a table, directly or as a member of the owning role.
 pub fn may_own(table: Oid) -> Result<bool> {
     let statement = "SELECT pg_catalog.pg_has_role(relowner, 'USAGE') FROM pg_catalog.pg_class WHERE oid = $1";
     let args = [arg::oid(table)];
- // The statement's snapshot lacks a table that the worker, or the statement itself, has just created.
- match Query::caller(Mode::Read).value(statement, &args, Row::bool)? { Some(answer) => Ok(answer), None => Query::caller(Mode::Read).as_of_now().is_true(statement, &args), }
+    // The statement's snapshot lacks a table that the worker, or the statement itself, has just created.
+    match Query::caller(Mode::Read).value(statement, &args, Row::bool)? {
+        Some(answer) => Ok(answer),
+        None => Query::caller(Mode::Read).as_of_now().is_true(statement, &args),
+    }
 }
 
 /// Returns whether the caller may run statements that require a database without sessions. The owner may, and for a
@@ -270,18 +283,19 @@ pub fn may_own(table: Oid) -> Result<bool> {
 pub fn may_need_alone(database: Oid) -> Result<bool> {
     let statement = "SELECT pg_catalog.pg_has_role(d.datdba, 'USAGE') OR d.datistemplate AND r.rolcreatedb
                    FROM pg_catalog.pg_database d, pg_catalog.pg_roles r WHERE d.oid = $1 AND r.rolname = current_user";
-Query::caller(Mode::Read).as_of_now().is_true(statement, &[arg::oid(database)])
+    Query::caller(Mode::Read).as_of_now().is_true(statement, &[arg::oid(database)])
 }
 
 /// Returns whether the caller has a privilege on a table.
 pub fn has_privilege(table: Oid, privilege: &str) -> Result<bool> {
-    Query::caller(Mode::Read).is_true("SELECT pg_catalog.has_table_privilege($1, $2)", &[arg::oid(table), arg::text(privilege)])
+    Query::caller(Mode::Read)
+        .is_true("SELECT pg_catalog.has_table_privilege($1, $2)", &[arg::oid(table), arg::text(privilege)])
 }
 
 /// Returns whether row security applies to the caller's reads of a table.
 pub fn has_row_security(table: Oid) -> Result<bool> {
     let statement = "SELECT pg_catalog.row_security_active($1)";
-        Ok(Query::caller(Mode::Read).value(statement, &[arg::oid(table)], Row::bool)?.unwrap_or(true))
+    Ok(Query::caller(Mode::Read).value(statement, &[arg::oid(table)], Row::bool)?.unwrap_or(true))
 }
 
 /// Locks all appenders out of all streams until the end of the transaction. Returns the streams. The system stream is

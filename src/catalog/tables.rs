@@ -1,9 +1,9 @@
 //! The tables of streams: creating, truncating, dropping and detaching them.
 
-use crate::catalog::query::{Query};
 use crate::catalog::Feature;
+use crate::catalog::query::Query;
 use crate::error::{Error, Result, internal, state};
-use crate::pg::spi::{Mode, arg, Row};
+use crate::pg::spi::{Mode, Row, arg};
 use gundb_core::stream_name::SYSTEM_STREAM;
 use pgrx::pg_sys::{self, Oid};
 
@@ -21,43 +21,58 @@ impl QualifiedName {
 
 /// Reads a name as PostgreSQL does: in lower case, unless it is quoted. The parts of a qualified name keep their dots.
 pub fn identifier(text: &str) -> Result<String> {
-    Query::caller(Mode::Read).value("SELECT array_to_string(parse_ident($1), '.')", &[arg::text(text)], Row::text)?.ok_or_else(|| internal("parse_ident gave nothing"))
+    Query::caller(Mode::Read)
+        .value("SELECT array_to_string(parse_ident($1), '.')", &[arg::text(text)], Row::text)?
+        .ok_or_else(|| internal("parse_ident gave nothing"))
 }
 
 /// Parses `table` or `schema.table` as an identifier. The defaults are the given name and the caller's current schema.
 /// The caller must be allowed to create tables there.
 pub fn qualified_name_of(as_table: Option<&str>, otherwise: &str) -> Result<QualifiedName> {
-    let current = Query::caller_with_own_path(Mode::Read).value("SELECT pg_catalog.current_schema()::pg_catalog.text", &[], Row::text)?;
+    let current = Query::caller_with_own_path(Mode::Read).value(
+        "SELECT pg_catalog.current_schema()::pg_catalog.text",
+        &[],
+        Row::text,
+    )?;
     let statement = "SELECT part[1], part[2], pg_catalog.cardinality(part)
                FROM (SELECT CASE WHEN $1 IS NULL THEN '{}'::text[] ELSE pg_catalog.parse_ident($1) END AS part) AS p";
- let parts = |row: Row| Some((row.text(1), row.text(2), row.int4(3)));
- let (schema, table) = match Query::caller(Mode::Read).first(statement, &[arg::text_or_null(as_table)], parts)? {
- Some((_, _, Some(0))) => (current, Some(otherwise.to_owned())), Some((table, _, Some(1))) => (current, table), Some((schema, table, Some(2))) => (schema, table), _ => (None, None), };
-        let table = table
-            .ok_or_else(|| Error::new(state::INVALID_NAME, "invalid table name; expected table or schema.table"))?;
-        let schema = schema.ok_or_else(|| {
-            Error::new(b"3F000", "no schema has been selected to create the stream's table in")
-                .hint("Set search_path, or name a schema: as_table => 'schema.table'.")
-        })?;
-        if schema == "gundb" || schema.starts_with("pg_") {
-            return Err(Error::new(b"42939", format!("cannot create a table in schema \"{schema}\""))
-                .hint("Use another schema: 'schema.table'.")
-                .into());
-        }
-        let statement = "SELECT n.oid IS NOT NULL, pg_catalog.has_schema_privilege(n.oid, 'CREATE')
+    let parts = |row: Row| Some((row.text(1), row.text(2), row.int4(3)));
+    let (schema, table) = match Query::caller(Mode::Read).first(statement, &[arg::text_or_null(as_table)], parts)? {
+        Some((_, _, Some(0))) => (current, Some(otherwise.to_owned())),
+        Some((table, _, Some(1))) => (current, table),
+        Some((schema, table, Some(2))) => (schema, table),
+        _ => (None, None),
+    };
+    let table =
+        table.ok_or_else(|| Error::new(state::INVALID_NAME, "invalid table name; expected table or schema.table"))?;
+    let schema = schema.ok_or_else(|| {
+        Error::new(b"3F000", "no schema has been selected to create the stream's table in")
+            .hint("Set search_path, or name a schema: as_table => 'schema.table'.")
+    })?;
+    if schema == "gundb" || schema.starts_with("pg_") {
+        return Err(Error::new(b"42939", format!("cannot create a table in schema \"{schema}\""))
+            .hint("Use another schema: 'schema.table'.")
+            .into());
+    }
+    let statement = "SELECT n.oid IS NOT NULL, pg_catalog.has_schema_privilege(n.oid, 'CREATE')
                FROM (SELECT $1 AS name) AS s LEFT JOIN pg_catalog.pg_namespace n ON n.nspname = s.name";
- let facts = |row: Row| Some((row.bool(1)?, row.bool(2) == Some(true)));
- let (exists, may_create) = Query::caller(Mode::Read).first(statement, &[arg::text(&schema)], facts)?.unwrap_or_default();
- if !exists { return Err(Error::new(b"3F000", format!("schema \"{schema}\" does not exist")).into()); }
- if !may_create { return Err(super::denied_schema(&schema)?); }
- Ok(QualifiedName { schema, table })
+    let facts = |row: Row| Some((row.bool(1)?, row.bool(2) == Some(true)));
+    let (exists, may_create) =
+        Query::caller(Mode::Read).first(statement, &[arg::text(&schema)], facts)?.unwrap_or_default();
+    if !exists {
+        return Err(Error::new(b"3F000", format!("schema \"{schema}\" does not exist")).into());
+    }
+    if !may_create {
+        return Err(super::denied_schema(&schema)?);
+    }
+    Ok(QualifiedName { schema, table })
 }
 
 /// Returns the table at a place, if there is one.
 pub fn find_table(place: &QualifiedName) -> Result<Option<Oid>> {
     let statement = "SELECT c.oid FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
               WHERE n.nspname = $1 AND c.relname = $2";
-Query::caller(Mode::Read).value(statement, &[arg::text(&place.schema), arg::text(&place.table)], Row::oid)
+    Query::caller(Mode::Read).value(statement, &[arg::text(&place.schema), arg::text(&place.table)], Row::oid)
 }
 
 /// Returns a table's qualified and quoted name. It is not cached, since schemas can be renamed.
@@ -86,13 +101,15 @@ pub fn quote_identifier(name: &str) -> String {
 /// Returns a table's qualified name, quoted only where necessary.
 pub fn quote_table(schema: &str, table: &str) -> Result<String> {
     let statement = "SELECT pg_catalog.format('%I.%I', $1, $2)";
-        Query::caller(Mode::Read).value(statement, &[arg::text(schema), arg::text(table)], Row::text)?.ok_or_else(|| internal("format gave nothing"))
+    Query::caller(Mode::Read)
+        .value(statement, &[arg::text(schema), arg::text(table)], Row::text)?
+        .ok_or_else(|| internal("format gave nothing"))
 }
 
 /// Returns whether this database has a schema of this name.
 pub fn has_schema(name: &str) -> Result<bool> {
     let statement = "SELECT FROM pg_catalog.pg_namespace WHERE nspname = $1";
-        Query::caller(Mode::Read).exists(statement, &[arg::text(name)])
+    Query::caller(Mode::Read).exists(statement, &[arg::text(name)])
 }
 
 pub fn quote_literal(text: &str) -> String {
@@ -134,41 +151,36 @@ pub fn create_stream_table(name: &str, place: &QualifiedName, kind: StreamKind) 
         StreamKind::History => "pg_catalog.uuid_hash_extended(site, (lane::bigint) >> 16)",
     };
     let statements = [
-                format!("CREATE TABLE {table} () INHERITS (gundb.event)"),
-                format!("ALTER TABLE {table} ADD PRIMARY KEY (site, lane, seq)"),
-                // An id is unique within a run. Other runs and sites may use the same id in another row.
-                format!("CREATE UNIQUE INDEX ON {table} (id, {run})"),
-                on_hlc.clone(),
-                format!("CREATE INDEX ON {table} (key {class}, hlc) WHERE key IS NOT NULL"),
-                format!(
-                    "CREATE TRIGGER zz_gundb_stamp BEFORE INSERT ON {table}
+        format!("CREATE TABLE {table} () INHERITS (gundb.event)"),
+        format!("ALTER TABLE {table} ADD PRIMARY KEY (site, lane, seq)"),
+        // An id is unique within a run. Other runs and sites may use the same id in another row.
+        format!("CREATE UNIQUE INDEX ON {table} (id, {run})"),
+        on_hlc.clone(),
+        format!("CREATE INDEX ON {table} (key {class}, hlc) WHERE key IS NOT NULL"),
+        format!(
+            "CREATE TRIGGER zz_gundb_stamp BEFORE INSERT ON {table}
                          FOR EACH ROW EXECUTE FUNCTION gundb.stamp({stream})"
-                ),
-                format!(
-                    "CREATE TRIGGER gundb_guard BEFORE UPDATE OR DELETE ON {table}
+        ),
+        format!(
+            "CREATE TRIGGER gundb_guard BEFORE UPDATE OR DELETE ON {table}
                          FOR EACH ROW EXECUTE FUNCTION gundb.guard()"
-                ),
-                format!(
-                    "CREATE TRIGGER gundb_guard_truncate BEFORE TRUNCATE ON {table}
+        ),
+        format!(
+            "CREATE TRIGGER gundb_guard_truncate BEFORE TRUNCATE ON {table}
                          FOR EACH STATEMENT EXECUTE FUNCTION gundb.guard()"
-                ),
-                format!("ALTER TABLE {table} ENABLE ALWAYS TRIGGER zz_gundb_stamp"),
-                format!("ALTER TABLE {table} ENABLE ALWAYS TRIGGER gundb_guard"),
-                format!("ALTER TABLE {table} ENABLE ALWAYS TRIGGER gundb_guard_truncate"),
-                format!("COMMENT ON TABLE {table} IS {}", quote_literal(&format!("gundb stream \"{name}\""))),
-            ] {
-                if statement != on_hlc || kind == StreamKind::Events {
-                    spi.run_once(&statement, Mode::Write)?;
-                }
-            }
-            if kind == StreamKind::History && has_lz4() {
-                // pglz would take half of the time for a large row.
-                spi.run_once(&format!("ALTER TABLE {table} ALTER COLUMN data SET COMPRESSION lz4"), Mode::Write)?;
-            }
-            comment_columns(spi, &table)?;
-            hand_over(spi, &table, caller)
-        })
-    })?;
+        ),
+        format!("ALTER TABLE {table} ENABLE ALWAYS TRIGGER zz_gundb_stamp"),
+        format!("ALTER TABLE {table} ENABLE ALWAYS TRIGGER gundb_guard"),
+        format!("ALTER TABLE {table} ENABLE ALWAYS TRIGGER gundb_guard_truncate"),
+        format!("COMMENT ON TABLE {table} IS {}", quote_literal(&format!("gundb stream \"{name}\""))),
+    ];
+    let statements = statements.into_iter().filter(|statement| *statement != on_hlc || kind == StreamKind::Events);
+    // pglz would take half of the time for a large row.
+    let compression = (kind == StreamKind::History && has_lz4())
+        .then(|| format!("ALTER TABLE {table} ALTER COLUMN data SET COMPRESSION lz4"));
+    Query::owner(Mode::Write).run_all_once(statements.chain(compression))?;
+    comment_columns(&table)?;
+    let created = hand_over(&table, caller)?;
     // Default privileges are meant for the tables that people make.
     if kind == StreamKind::History || name == SYSTEM_STREAM {
         super::revoke_all(created)?;
@@ -187,22 +199,23 @@ fn has_lz4() -> bool {
 
 /// Gives a stream's columns the comments of gundb.event, which a child table does not inherit.
 fn comment_columns(table: &str) -> Result<()> {
-let query = "SELECT pg_catalog.format('COMMENT ON COLUMN %s.%I IS %L', $1, a.attname, d.description)
+    let query = "SELECT pg_catalog.format('COMMENT ON COLUMN %s.%I IS %L', $1, a.attname, d.description)
            FROM pg_catalog.pg_attribute a
            JOIN pg_catalog.pg_description d ON d.objoid = a.attrelid AND d.objsubid = a.attnum
           WHERE a.attrelid = 'gundb.event'::pg_catalog.regclass AND d.classoid = 'pg_catalog.pg_class'::pg_catalog.regclass
           ORDER BY a.attnum";
-let statements = Query::owner(Mode::Read).rows(query, &[arg::text(table)], |row| row.text(1))?;
-Query::owner(Mode::Write).run_all_once(statements)
+    let statements = Query::owner(Mode::Read).rows(query, &[arg::text(table)], |row| row.text(1))?;
+    Query::owner(Mode::Write).run_all_once(statements)
 }
 
 /// Changes the owner of a table that gundb has created. Returns its oid.
 pub(super) fn hand_over(table: &str, role: Oid) -> Result<Oid> {
-let statement = "SELECT pg_catalog.pg_get_userbyid($1)::text, $2::pg_catalog.regclass::oid";
- let found = Query::owner(Mode::Write).first(statement, &[arg::oid(role), arg::text(table)], |row| row.text(1).zip(row.oid(2)))?;
- let (role, oid) = found.ok_or_else(|| internal("the new table is gone"))?;
- Query::owner(Mode::Write).run_once(&format!("ALTER TABLE {table} OWNER TO {}", quote_identifier(&role)))?;
- Ok(oid)
+    let statement = "SELECT pg_catalog.pg_get_userbyid($1)::text, $2::pg_catalog.regclass::oid";
+    let found = Query::owner(Mode::Write)
+        .first(statement, &[arg::oid(role), arg::text(table)], |row| row.text(1).zip(row.oid(2)))?;
+    let (role, oid) = found.ok_or_else(|| internal("the new table is gone"))?;
+    Query::owner(Mode::Write).run_once(&format!("ALTER TABLE {table} OWNER TO {}", quote_identifier(&role)))?;
+    Ok(oid)
 }
 
 pub fn truncate(table: Oid) -> Result<()> {
@@ -213,17 +226,17 @@ pub fn truncate(table: Oid) -> Result<()> {
 /// Resets all consumers to the beginning, and deletes signatures and the records of multi-stream transactions.
 pub fn reset_positions() -> Result<()> {
     Query::caller(Mode::Write).run_once("UPDATE gundb.consumer_state SET position = '{}'")?;
-        if Feature::SkippedEvents.is_installed() {
-            Query::caller(Mode::Write).run_once("TRUNCATE gundb.consumer_skipped")?;
-        }
-        if Feature::Parking.is_installed() {
-            Query::caller(Mode::Write).run_once("TRUNCATE gundb.consumer_parked")?;
-            Query::caller(Mode::Write).run_once("UPDATE gundb.consumer_watch SET examined = NULL")?;
-        }
-        if Feature::Signatures.is_installed() {
-            Query::caller(Mode::Write).run_once("TRUNCATE gundb.signature")?;
-        }
-        Query::caller(Mode::Write).run_once(&format!("TRUNCATE {}", super::span_tables()?.join(", ")))
+    if Feature::SkippedEvents.is_installed() {
+        Query::caller(Mode::Write).run_once("TRUNCATE gundb.consumer_skipped")?;
+    }
+    if Feature::Parking.is_installed() {
+        Query::caller(Mode::Write).run_once("TRUNCATE gundb.consumer_parked")?;
+        Query::caller(Mode::Write).run_once("UPDATE gundb.consumer_watch SET examined = NULL")?;
+    }
+    if Feature::Signatures.is_installed() {
+        Query::caller(Mode::Write).run_once("TRUNCATE gundb.signature")?;
+    }
+    Query::caller(Mode::Write).run_once(&format!("TRUNCATE {}", super::span_tables()?.join(", ")))
 }
 
 /// Drops a stream's table, unless something depends on it.
@@ -236,22 +249,30 @@ pub fn drop_table(table: Oid) -> Result<()> {
 pub fn detach_table(table: Oid) -> Result<()> {
     let label = table_label(table)?;
     let query = Query::caller(Mode::Write);
- let on_lane = "SELECT i.indexrelid::pg_catalog.regclass::text FROM pg_catalog.pg_index i
+    let on_lane = "SELECT i.indexrelid::pg_catalog.regclass::text FROM pg_catalog.pg_index i
               WHERE i.indrelid = $1 AND i.indexprs IS NOT NULL
                 AND pg_catalog.pg_get_indexdef(i.indexrelid) ~ '[(].?lane.?[)]::bigint'";
- for index in query.rows(on_lane, &[arg::oid(table)], |row| row.text(1))? { query.run_once(&format!("DROP INDEX {index}"))?; }
- let of_scope = "SELECT FROM pg_catalog.pg_trigger WHERE tgrelid = $1 AND tgname = 'gundb_guard_tracked'";
- if query.exists(of_scope, &[arg::oid(table)])? { query.run_once(&format!("DROP TRIGGER gundb_guard_tracked ON {label}"))?; }
- query.run_all_once([
- format!("DROP TRIGGER IF EXISTS zz_gundb_stamp ON {label}"), format!("DROP TRIGGER IF EXISTS gundb_guard ON {label}"), format!("DROP TRIGGER IF EXISTS gundb_guard_truncate ON {label}"), format!("ALTER TABLE {label} NO INHERIT gundb.event"),
+    for index in query.rows(on_lane, &[arg::oid(table)], |row| row.text(1))? {
+        query.run_once(&format!("DROP INDEX {index}"))?;
+    }
+    let of_scope = "SELECT FROM pg_catalog.pg_trigger WHERE tgrelid = $1 AND tgname = 'gundb_guard_tracked'";
+    if query.exists(of_scope, &[arg::oid(table)])? {
+        query.run_once(&format!("DROP TRIGGER gundb_guard_tracked ON {label}"))?;
+    }
+    query.run_all_once([
+        format!("DROP TRIGGER IF EXISTS zz_gundb_stamp ON {label}"),
+        format!("DROP TRIGGER IF EXISTS gundb_guard ON {label}"),
+        format!("DROP TRIGGER IF EXISTS gundb_guard_truncate ON {label}"),
+        format!("ALTER TABLE {label} NO INHERIT gundb.event"),
         format!(
             "ALTER TABLE {label} ALTER COLUMN lane TYPE text USING lane::text,
                                      ALTER COLUMN hlc TYPE text USING hlc::text,
                                      ALTER COLUMN xact TYPE text USING xact::text,
                                      ALTER COLUMN chain TYPE text USING chain::text"
-        ), ])?;
- // The owner of a history may not create in its schema.
- Query::owner(Mode::Write).run_once(&format!("CREATE INDEX ON {label} (id)"))
+        ),
+    ])?;
+    // The owner of a history may not create in its schema.
+    Query::owner(Mode::Write).run_once(&format!("CREATE INDEX ON {label} (id)"))
 }
 
 /// Gives the table of a stream that has arrived to the role `gundb.stream_owner`, if that is set.
@@ -263,6 +284,10 @@ pub fn give_to_stream_owner(place: &QualifiedName) -> Result<()> {
           WHERE d.datname = current_database() AND s.setrole = 0 AND o.option_name = $1),
         (SELECT setting FROM pg_settings WHERE name = $1 AND source <> 'database')), '')";
     let role = Query::owner(Mode::Read).as_of_now().value(statement, &[arg::text("gundb.stream_owner")], Row::text)?;
- let Some(role) = role else { return Ok(()) };
- Query::owner(Mode::Write).as_of_now().run_once(&format!("ALTER TABLE {} OWNER TO {}", place.quoted(), quote_identifier(&role)))
+    let Some(role) = role else { return Ok(()) };
+    Query::owner(Mode::Write).as_of_now().run_once(&format!(
+        "ALTER TABLE {} OWNER TO {}",
+        place.quoted(),
+        quote_identifier(&role)
+    ))
 }

@@ -1,6 +1,6 @@
 //! Facts that decide whether a table can be tracked.
 
-use crate::catalog::query::{Query};
+use crate::catalog::query::Query;
 use crate::error::{Error, Result, state};
 use crate::pg::spi::{Mode, Row, arg};
 use pgrx::pg_sys::Oid;
@@ -119,32 +119,31 @@ pub fn trackable(table: Oid) -> Result<Trackable> {
          WHERE c.oid = $1"
     );
     let trackable = |row: Row| {
-            Some(Trackable {
-                name: row.text(1)?,
-                kind: row.text(2)?,
-                persistence: row.text(3)?,
-                access_method: row.text(4).unwrap_or_default(),
-                forces_row_security: row.bool(5)?,
-                inherits: row.bool(6)?,
-                is_of_system: row.bool(7)?,
-                possible_key: row.text(8).unwrap_or_else(|| "...".to_owned()),
-                has_key: row.bool(9)?,
-                ambiguous_key: row.text(10).zip(row.text(11)).map(|(name, type_name)| AmbiguousColumn {
-                    name,
-                    type_name,
-                    loose_collation: row.text(12),
-                }),
-                is_partition: row.bool(13)?,
-                key_has_period: row.bool(14)?,
-                generated_key: row.text(15),
-                possible_identity: row.text(16),
-                unvalidated_key: row.text(19),
-                deferrable_key: row.text(17).zip(row.text(18)),
-            })
-        };
-        let missing =
-            || Error::new(state::UNDEFINED_TABLE, format!("relation with OID {} does not exist", table.to_u32()));
-        Query::caller(Mode::Latest).first(&facts, &[arg::oid(table)], trackable)?.ok_or_else(missing)
+        Some(Trackable {
+            name: row.text(1)?,
+            kind: row.text(2)?,
+            persistence: row.text(3)?,
+            access_method: row.text(4).unwrap_or_default(),
+            forces_row_security: row.bool(5)?,
+            inherits: row.bool(6)?,
+            is_of_system: row.bool(7)?,
+            possible_key: row.text(8).unwrap_or_else(|| "...".to_owned()),
+            has_key: row.bool(9)?,
+            ambiguous_key: row.text(10).zip(row.text(11)).map(|(name, type_name)| AmbiguousColumn {
+                name,
+                type_name,
+                loose_collation: row.text(12),
+            }),
+            is_partition: row.bool(13)?,
+            key_has_period: row.bool(14)?,
+            generated_key: row.text(15),
+            possible_identity: row.text(16),
+            unvalidated_key: row.text(19),
+            deferrable_key: row.text(17).zip(row.text(18)),
+        })
+    };
+    let missing = || Error::new(state::UNDEFINED_TABLE, format!("relation with OID {} does not exist", table.to_u32()));
+    Query::caller(Mode::Latest).first(&facts, &[arg::oid(table)], trackable)?.ok_or_else(missing)
 }
 
 /// Returns the tables that have a trigger with this function and may have lost their key, each with whether it has any.

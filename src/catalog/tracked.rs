@@ -1,10 +1,10 @@
 //! Tracked tables: their triggers and streams, and the statements that append their events.
 
-use crate::catalog::query::{Query};
 use crate::catalog::argument::{oids, texts};
+use crate::catalog::query::Query;
 use crate::catalog::{extension, quote_literal, table_label};
 use crate::error::{Error, Result, internal, state};
-use crate::pg::spi::{self, Mode, arg, Row};
+use crate::pg::spi::{self, Mode, Row, arg};
 use crate::pg::{datum, partition};
 use gundb_core::{StreamId, StreamName};
 use pgrx::pg_sys::{self, Oid};
@@ -68,10 +68,10 @@ pub fn ensure_tracked_schema() -> Result<()> {
         return Ok(());
     }
     Query::owner(Mode::Write).run_once(&format!("CREATE SCHEMA {SCHEMA}"))?;
- super::revoke_all_on_schema(SCHEMA)?;
- Query::owner(Mode::Write).run_once(&format!("GRANT USAGE ON SCHEMA {SCHEMA} TO PUBLIC"))?;
- let comment = "COMMENT ON SCHEMA tracked IS 'Histories of tracked tables: a stream for each (gundb.track_table)'";
- Query::owner(Mode::Write).run_once(comment)
+    super::revoke_all_on_schema(SCHEMA)?;
+    Query::owner(Mode::Write).run_once(&format!("GRANT USAGE ON SCHEMA {SCHEMA} TO PUBLIC"))?;
+    let comment = "COMMENT ON SCHEMA tracked IS 'Histories of tracked tables: a stream for each (gundb.track_table)'";
+    Query::owner(Mode::Write).run_once(comment)
 }
 
 /// Creates the index by which the inserts, deletes and reverts of a key are found among its many updates.
@@ -93,7 +93,7 @@ pub fn adopt_history(stream_table: Oid, table: Oid) -> Result<()> {
     let (label, owner) =
         (table_label(stream_table)?, spi::as_table_owner(table, || Ok(unsafe { pg_sys::GetUserId() }))?);
     super::tables::hand_over(&label, owner)?;
-Query::owner(Mode::Write).run_once(&format!("ALTER TABLE {label} SET SCHEMA {SCHEMA}"))
+    Query::owner(Mode::Write).run_once(&format!("ALTER TABLE {label} SET SCHEMA {SCHEMA}"))
 }
 
 /// Returns the quoted names of the user's triggers that fire for rows of other sites.
@@ -124,18 +124,16 @@ pub fn create_track_triggers(table: Oid, stream_table: Oid, arguments: &[String]
     let table = table_label(table)?;
     let arguments = arguments.iter().map(|argument| quote_literal(argument)).collect::<Vec<_>>().join(", ");
     Query::caller(Mode::Write).run_all_once([
-            format!(
-                "CREATE OR REPLACE TRIGGER gundb_track AFTER INSERT OR UPDATE OR DELETE ON {table}
+        format!(
+            "CREATE OR REPLACE TRIGGER gundb_track AFTER INSERT OR UPDATE OR DELETE ON {table}
                      FOR EACH ROW EXECUTE FUNCTION gundb.track({arguments})"
-            ),
-            format!(
-                "CREATE OR REPLACE TRIGGER gundb_track_truncate BEFORE TRUNCATE ON {table}
+        ),
+        format!(
+            "CREATE OR REPLACE TRIGGER gundb_track_truncate BEFORE TRUNCATE ON {table}
                      FOR EACH STATEMENT EXECUTE FUNCTION gundb.track()"
-            ),
-            format!(
-                "ALTER TABLE {table} ENABLE ALWAYS TRIGGER gundb_track, ENABLE ALWAYS TRIGGER gundb_track_truncate"
-            ),
-        ])
+        ),
+        format!("ALTER TABLE {table} ENABLE ALWAYS TRIGGER gundb_track, ENABLE ALWAYS TRIGGER gundb_track_truncate"),
+    ])
 }
 
 /// Changes the arguments of the trigger that tracks a table.
@@ -143,11 +141,11 @@ pub fn replace_track_arguments(table: Oid, arguments: &[String]) -> Result<()> {
     let table = table_label(table)?;
     let arguments = arguments.iter().map(|argument| quote_literal(argument)).collect::<Vec<_>>().join(", ");
     let replace = format!(
-            "CREATE OR REPLACE TRIGGER gundb_track AFTER INSERT OR UPDATE OR DELETE ON {table}
+        "CREATE OR REPLACE TRIGGER gundb_track AFTER INSERT OR UPDATE OR DELETE ON {table}
                  FOR EACH ROW EXECUTE FUNCTION gundb.track({arguments})"
-        );
-        Query::caller(Mode::Write).run_once(&replace)?;
-        Query::caller(Mode::Write).run_once(&format!("ALTER TABLE {table} ENABLE ALWAYS TRIGGER gundb_track"))
+    );
+    Query::caller(Mode::Write).run_once(&replace)?;
+    Query::caller(Mode::Write).run_once(&format!("ALTER TABLE {table} ENABLE ALWAYS TRIGGER gundb_track"))
 }
 
 /// Returns all tracked tables, each with the name of its stream.
@@ -159,7 +157,7 @@ pub fn tracked_tables() -> Result<Vec<(Oid, String)>> {
     let statement = "SELECT t.tgrelid, pg_catalog.convert_from(
                         pg_catalog.substr(t.tgargs, 1, position(pg_catalog.decode('00', 'hex') IN t.tgargs) - 1), 'UTF8')
                FROM pg_catalog.pg_trigger t WHERE t.tgfoid = $1 AND t.tgnargs > 0 AND t.tgparentid = 0";
-Query::caller(Mode::Latest).rows(statement, &[arg::oid(function)], |row| Some((row.oid(1)?, row.text(2)?)))
+    Query::caller(Mode::Latest).rows(statement, &[arg::oid(function)], |row| Some((row.oid(1)?, row.text(2)?)))
 }
 
 /// Returns whether a table is tracked. Takes no lock on it.
@@ -179,14 +177,17 @@ pub fn is_any_tracked(tables: &[Oid]) -> Result<bool> {
 pub fn tracked_by(trigger: Oid) -> Result<Option<String>> {
     let statement = "SELECT t.tgrelid FROM pg_catalog.pg_trigger t
               WHERE t.oid = $1 AND t.tgfoid = pg_catalog.to_regproc('gundb.track')";
-Query::caller(Mode::Latest).value(statement, &[arg::oid(trigger)], Row::oid)?.map(|table| quoted_table(partition::root(table)?)).transpose()
+    Query::caller(Mode::Latest)
+        .value(statement, &[arg::oid(trigger)], Row::oid)?
+        .map(|table| quoted_table(partition::root(table)?))
+        .transpose()
 }
 
 /// Raises an error if a trigger that tracks this table is disabled.
 pub fn refuse_if_not_tracking(table: Oid) -> Result<()> {
-let statement = "SELECT 1 FROM pg_catalog.pg_trigger t
+    let statement = "SELECT 1 FROM pg_catalog.pg_trigger t
                           WHERE t.tgrelid = $1 AND t.tgfoid = pg_catalog.to_regproc('gundb.track') AND t.tgenabled = 'D'";
-        let is_disabled = Query::caller(Mode::Latest).exists(statement, &[arg::oid(table)])?;
+    let is_disabled = Query::caller(Mode::Latest).exists(statement, &[arg::oid(table)])?;
     if !is_disabled {
         return Ok(());
     }
@@ -213,9 +214,15 @@ pub fn drop_track_triggers(table: Oid, stream_table: Option<Oid>) -> Result<()> 
     let (has_series, label) = (super::has_series_trigger(table)?, table_label(table)?);
     let stream = stream_table.map(table_label).transpose()?;
     let query = Query::caller(Mode::Write);
- for trigger in ["gundb_track", "gundb_track_truncate"] { query.run_once(&format!("DROP TRIGGER IF EXISTS {trigger} ON {label}"))?; }
- if has_series { query.run_once(&format!("DROP TRIGGER gundb_series ON {label}"))?; }
- if let Some(stream) = stream { query.run_once(&format!("DROP TRIGGER IF EXISTS gundb_guard_tracked ON {stream}"))?; }
+    for trigger in ["gundb_track", "gundb_track_truncate"] {
+        query.run_once(&format!("DROP TRIGGER IF EXISTS {trigger} ON {label}"))?;
+    }
+    if has_series {
+        query.run_once(&format!("DROP TRIGGER gundb_series ON {label}"))?;
+    }
+    if let Some(stream) = stream {
+        query.run_once(&format!("DROP TRIGGER IF EXISTS gundb_guard_tracked ON {stream}"))?;
+    }
     super::drop_truncate_triggers(table)
 }
 
@@ -233,11 +240,12 @@ pub fn quoted_table(table: Oid) -> Result<String> {
 
 /// Returns the name for the stream of a table: that of the table, after that of its schema if this is not `public`.
 pub fn stream_name_of_table(table: Oid) -> Result<String> {
-let statement =
-            "SELECT CASE n.nspname WHEN 'public' THEN c.relname ELSE n.nspname || '.' || c.relname END::text
+    let statement = "SELECT CASE n.nspname WHEN 'public' THEN c.relname ELSE n.nspname || '.' || c.relname END::text
                            FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
                           WHERE c.oid = $1";
-        let name = Query::caller(Mode::Latest).value(statement, &[arg::oid(table)], Row::text)?.ok_or_else(|| internal("a table is gone"))?;
+    let name = Query::caller(Mode::Latest)
+        .value(statement, &[arg::oid(table)], Row::text)?
+        .ok_or_else(|| internal("a table is gone"))?;
     Ok(shortened(name))
 }
 

@@ -1,10 +1,10 @@
 //! The texts and names that tell from which sequences the defaults of tables draw. Nothing here waits for a table.
 
-use crate::catalog::query::{Query};
-use crate::pg::spi::{Mode};
 use crate::catalog::argument::oids;
+use crate::catalog::query::Query;
 use crate::catalog::text_array_arg;
 use crate::error::Result;
+use crate::pg::spi::Mode;
 use pgrx::pg_sys::Oid;
 
 /// The default of a column, or else that of its domain.
@@ -41,7 +41,8 @@ pub fn function_bodies(names: &[String]) -> Result<Vec<(String, String, String)>
                           FROM pg_depend d LEFT JOIN pg_class c ON d.refclassid = c.tableoid AND d.refobjid = c.oid
                          WHERE d.classid = p.tableoid AND d.objid = p.oid) u
          WHERE p.proname = ANY ($1::name[]) AND n.nspname NOT IN ('pg_catalog', 'gundb')";
-    Query::caller(Mode::Latest).rows(statement, &[text_array_arg(Some(names))], |row| Some((row.text(1)?, row.text(2)?, row.text(3)?)))
+    Query::caller(Mode::Latest)
+        .rows(statement, &[text_array_arg(Some(names))], |row| Some((row.text(1)?, row.text(2)?, row.text(3)?)))
 }
 
 /// A sequence from which a default may draw.

@@ -1,10 +1,10 @@
 //! Queries that compare this site's tables with those that other sites have declared. None locks a user's table.
 
-use crate::catalog::query::{Query};
-use crate::catalog::tracked_schemas::{IS_PLAIN_TABLE};
-use crate::catalog::{epoch_clock, Feature};
+use crate::catalog::query::Query;
+use crate::catalog::tracked_schemas::IS_PLAIN_TABLE;
+use crate::catalog::{Feature, epoch_clock};
 use crate::error::Result;
-use crate::pg::spi::{Row, arg, Mode};
+use crate::pg::spi::{Mode, Row, arg};
 use gundb_core::tracked::TABLE_TRACKED;
 use gundb_core::tracked::schema::SCHEMA_TRACKED;
 use gundb_core::{Clock, SiteId};
@@ -77,4 +77,3 @@ pub fn column_drops(stream: &str, property: &str) -> Result<Vec<(SiteId, Clock)>
     let drops = DEFINITIONS.rows(statement, &args, epoch)?.into_iter();
     drops.map(|(site, run, number)| Ok((site, epoch_clock(&site, run, number)?.unwrap_or_default()))).collect()
 }
-

@@ -1,6 +1,6 @@
 //! The parts of PostgreSQL's catalog that the options of tracked tables read and change.
 
-use crate::catalog::query::{Query};
+use crate::catalog::query::Query;
 use crate::catalog::{quote_identifier, table_label};
 use crate::error::Result;
 use crate::pg::spi::{Mode, arg};
@@ -19,14 +19,15 @@ pub fn create_series_trigger(table: Oid) -> Result<()> {
             "CREATE OR REPLACE TRIGGER gundb_series BEFORE INSERT OR UPDATE ON {label}
                                FOR EACH ROW EXECUTE FUNCTION gundb.track()"
         ),
- format!("ALTER TABLE {label} ENABLE ALWAYS TRIGGER gundb_series"), ])
+        format!("ALTER TABLE {label} ENABLE ALWAYS TRIGGER gundb_series"),
+    ])
 }
 
 pub fn drop_series_trigger(table: Oid) -> Result<()> {
     if !has_series_trigger(table)? {
         return Ok(());
     }
-    Query::table_owner(table, Mode::Write).run_once( &format!("DROP TRIGGER gundb_series ON {}", table_label(table)?))
+    Query::table_owner(table, Mode::Write).run_once(&format!("DROP TRIGGER gundb_series ON {}", table_label(table)?))
 }
 
 pub fn rename_history(history: Oid, name: &str) -> Result<()> {
@@ -35,7 +36,6 @@ pub fn rename_history(history: Oid, name: &str) -> Result<()> {
     Query::owner(Mode::Write).run_once(&statement)
 }
 
-
 /// Returns the table and the column to which a foreign key leads from a column.
 pub fn referred_column(table: Oid, column: &str) -> Result<Option<(Oid, String)>> {
     let statement = "
@@ -43,7 +43,9 @@ pub fn referred_column(table: Oid, column: &str) -> Result<Option<(Oid, String)>
          WHERE k.conrelid = $1 AND k.contype = 'f' AND k.conparentid = 0
            AND (c.attrelid, c.attnum, c.attname) = ($1, u.own, $2::name)
            AND (p.attrelid, p.attnum) = (k.confrelid, u.other) ORDER BY k.conname LIMIT 1";
-    Ok(Query::caller(Mode::Latest).rows(statement, &[arg::oid(table), arg::text(column)], |row| row.oid(1).zip(row.text(2)))?.pop())
+    Ok(Query::caller(Mode::Latest)
+        .rows(statement, &[arg::oid(table), arg::text(column)], |row| row.oid(1).zip(row.text(2)))?
+        .pop())
 }
 
 /// Returns the table of this name in another's schema, with the only column of its key.
@@ -53,7 +55,9 @@ pub fn keyed_neighbour(table: Oid, name: &str) -> Result<Option<(Oid, String)>> 
           JOIN pg_index i ON i.indrelid = p.oid AND (i.indisprimary OR i.indisreplident) AND i.indnkeyatts = 1
           JOIN pg_attribute a ON a.attrelid = p.oid AND a.attnum = i.indkey[0]
          WHERE c.oid = $1 ORDER BY i.indisprimary DESC LIMIT 1";
-    Ok(Query::caller(Mode::Latest).rows(statement, &[arg::oid(table), arg::text(name)], |row| row.oid(1).zip(row.text(2)))?.pop())
+    Ok(Query::caller(Mode::Latest)
+        .rows(statement, &[arg::oid(table), arg::text(name)], |row| row.oid(1).zip(row.text(2)))?
+        .pop())
 }
 
 /// Returns the first tracked table of a schema.

@@ -1,8 +1,8 @@
 //! Partitions of tracked tables: their triggers, the hidden ranges (`gundb.table_hidden`), and the tables that were
 //! detached (`gundb.table_detached`).
 
-use crate::catalog::query::{Query};
 use crate::catalog::argument::{oids, text_array_arg, texts};
+use crate::catalog::query::Query;
 use crate::catalog::{Feature, extension, quote_identifier, table_label};
 use crate::error::{Result, internal};
 use crate::pg::partition;
@@ -66,12 +66,13 @@ pub fn create_truncate_triggers(table: Oid) -> Result<()> {
     for leaf in Query::caller(Mode::Latest).rows(statement, &[oids(&partition::tree(table)?)], |row| row.oid(1))? {
         let label = table_label(leaf)?;
         // A partition may have another owner than its root.
- Query::owner(Mode::Write).run_all_once([
+        Query::owner(Mode::Write).run_all_once([
             format!(
                 "CREATE OR REPLACE TRIGGER gundb_track_truncate BEFORE TRUNCATE ON {label}
                  FOR EACH STATEMENT EXECUTE FUNCTION gundb.track()"
             ),
- format!("ALTER TABLE {label} ENABLE ALWAYS TRIGGER gundb_track_truncate"), ])?;
+            format!("ALTER TABLE {label} ENABLE ALWAYS TRIGGER gundb_track_truncate"),
+        ])?;
     }
     Ok(())
 }
@@ -82,9 +83,8 @@ pub fn drop_truncate_triggers(table: Oid) -> Result<()> {
                       WHERE t.tgrelid = ANY ($1) AND t.tgfoid = $2 GROUP BY t.tgrelid HAVING max(t.tgnargs) = 0";
     let args = [oids(&partition::tree(table)?), arg::oid(extension()?.track_function)];
     let statements = Query::caller(Mode::Latest).rows(statement, &args, |row| row.text(1))?;
-statements.iter().try_for_each(|statement| Query::owner(Mode::Write).run_once(statement))
+    statements.iter().try_for_each(|statement| Query::owner(Mode::Write).run_once(statement))
 }
-
 
 /// Returns whether the caller owns a table, or with `or_schema` its schema, which is enough to drop it.
 pub fn owns_table(table: Oid, or_schema: bool) -> Result<bool> {
@@ -106,7 +106,10 @@ pub fn partition_range(table: Oid, key: Vec<String>) -> Result<PartitionRange> {
                string_agg(regexp_replace(pg_get_expr(c.relpartbound, c.oid), '^FOR VALUES ', ''), ', ' ORDER BY u.place DESC)
           FROM unnest($1) WITH ORDINALITY u (oid, place) JOIN pg_class c USING (oid) WHERE c.relispartition";
     let args = [oids(&partition::path(table)?), text_array_arg(Some(&key))];
-    Query::caller(Mode::Latest).filter_map(statement, &args, range_of)?.pop().ok_or_else(|| internal("a partition is gone"))
+    Query::caller(Mode::Latest)
+        .filter_map(statement, &args, range_of)?
+        .pop()
+        .ok_or_else(|| internal("a partition is gone"))
 }
 
 impl PartitionRange {
@@ -159,7 +162,9 @@ pub fn clear_partitions(stream: &str) -> Result<()> {
 pub fn detached_tables(stream: Option<&str>) -> Result<Vec<Detached>> {
     let statement = "SELECT c.oid, d.key FROM gundb.table_detached d JOIN pg_class c ON c.oid = d.relation
                       WHERE d.stream = coalesce($1, d.stream)";
-    PARTITIONS.rows(statement, &[arg::text_or_null(stream)], |row| Some(Detached { table: row.oid(1)?, key: row.text_array(2)? }))
+    PARTITIONS.rows(statement, &[arg::text_or_null(stream)], |row| {
+        Some(Detached { table: row.oid(1)?, key: row.text_array(2)? })
+    })
 }
 
 /// Records that the tables of a tree leave the table of a stream.
@@ -186,7 +191,9 @@ impl Detached {
         let mut conditions = Vec::new();
         for (at, name) in self.key.iter().enumerate() {
             // If the column is gone, the search fails at its name.
-            let kind = Query::caller(Mode::Latest).rows(type_of, &[arg::oid(self.table), arg::text(name)], |row| row.text(1))?.pop();
+            let kind = Query::caller(Mode::Latest)
+                .rows(type_of, &[arg::oid(self.table), arg::text(name)], |row| row.text(1))?
+                .pop();
             let text = if self.key.len() == 1 { "k.key".to_owned() } else { format!("(k.key::json->>{at})") };
             conditions.push(format!("t.{} = {text}::{}", quote_identifier(name), kind.as_deref().unwrap_or("text")));
         }
@@ -195,9 +202,10 @@ impl Detached {
             table_label(self.table)?,
             conditions.join(" AND ")
         );
-        let search = || Query::caller(Mode::Latest).rows(&statement, &[texts(keys.iter().map(|key| Some(key.as_str())))], |row| row.text(1));
+        let search = || {
+            Query::caller(Mode::Latest)
+                .rows(&statement, &[texts(keys.iter().map(|key| Some(key.as_str())))], |row| row.text(1))
+        };
         spi::as_table_owner(self.table, || spi::without_forced_row_security(search))
     }
 }
-
-

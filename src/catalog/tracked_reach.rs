@@ -1,6 +1,6 @@
 //! The filters of this site's links, as far as both ends have told them.
 
-use crate::catalog::query::{Query};
+use crate::catalog::query::Query;
 use crate::error::Result;
 use crate::pg::spi::{Mode, Row};
 use gundb_core::SiteId;

@@ -1,7 +1,7 @@
 //! Foreign keys of tracked tables, and those that refer to them.
 
-use crate::catalog::query::{Query};
 use crate::catalog::argument::int8s;
+use crate::catalog::query::Query;
 use crate::error::Result;
 use crate::pg::spi::{Mode, arg};
 use pgrx::pg_sys::Oid;

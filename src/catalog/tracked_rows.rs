@@ -1,12 +1,12 @@
 //! Statements that read and write single rows of a tracked table. They run as the caller.
 
-use crate::catalog::query::{Query};
+use crate::catalog::query::Query;
 use crate::catalog::tables::quote_identifier;
 use crate::catalog::{key_index_of, rows_label, table_label};
 use crate::error::{Error, Result, internal, state};
 use crate::pg::boundary::try_pg;
 use crate::pg::call::ret;
-use crate::pg::spi::{Arg, Mode, Spi, arg, Row};
+use crate::pg::spi::{Arg, Mode, Row, Spi, arg};
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::collections::BTreeMap;
 
@@ -40,11 +40,12 @@ pub fn row_access(table: Oid) -> Result<RowAccess> {
     let label = table_label(table)?;
     let statement = "SELECT a.attnum::integer, a.attname::text, a.atttypid, a.atttypmod
                FROM pg_catalog.pg_attribute a WHERE a.attrelid = $1 AND a.attnum > 0 AND NOT a.attisdropped";
- let columns = Query::caller(Mode::Latest).collect(statement, &[arg::oid(table)], |row| {
- let column = Column { name: quote_identifier(&row.text(2)?), kind: row.oid(3)?, modifier: row.int4(4)? };
- Some((row.int4(1)? as usize - 1, column)) })?;
- // The operators of the caller's search path may be others.
- let statement = format!(
+    let columns = Query::caller(Mode::Latest).collect(statement, &[arg::oid(table)], |row| {
+        let column = Column { name: quote_identifier(&row.text(2)?), kind: row.oid(3)?, modifier: row.int4(4)? };
+        Some((row.int4(1)? as usize - 1, column))
+    })?;
+    // The operators of the caller's search path may be others.
+    let statement = format!(
         "SELECT p.indkey[k.i]::integer, pg_catalog.format('%I OPERATOR(%I.%s) $%s', a.attname, n.nspname, o.oprname, k.i + 1)
                FROM pg_catalog.pg_index p
               CROSS JOIN LATERAL pg_catalog.generate_series(0, p.indnkeyatts - 1) AS k (i)
@@ -57,9 +58,10 @@ pub fn row_access(table: Oid) -> Result<RowAccess> {
               WHERE p.indexrelid = {} ORDER BY k.i",
         key_index_of("$1")
     );
- let part = |row: Row| Some((row.int4(1)? as usize - 1, row.text(2)?));
- let (key, conditions): (Vec<_>, Vec<_>) = Query::caller(Mode::Latest).collect(&statement, &[arg::oid(table)], part)?;
- Ok(RowAccess { label, source: rows_label(table)?, columns, key, condition: conditions.join(" AND ") })
+    let part = |row: Row| Some((row.int4(1)? as usize - 1, row.text(2)?));
+    let (key, conditions): (Vec<_>, Vec<_>) =
+        Query::caller(Mode::Latest).collect(&statement, &[arg::oid(table)], part)?;
+    Ok(RowAccess { label, source: rows_label(table)?, columns, key, condition: conditions.join(" AND ") })
 }
 
 impl RowAccess {

@@ -2,8 +2,8 @@
 //!
 //! Unsafe: the state of the transaction.
 
-use crate::catalog::query::{Query};
 use crate::catalog::argument::{clock_arg, texts};
+use crate::catalog::query::Query;
 use crate::catalog::{Feature, key_index_of, qualified_name, quote_identifier, quote_literal};
 use crate::error::Result;
 use crate::pg::guc::GucGuard;
@@ -105,7 +105,9 @@ pub fn record_rule(rule: &Rule, outcome: core::result::Result<&Breaches, &str>) 
     let statement = format!("SELECT first_count, {digests} FROM gundb.table_rule WHERE {THIS} AND query = $4");
     let earlier = |row: Row| Some(row.int8(1).map(|count| breaches(count, row.text_array(2))));
     // The rule may have been replaced meanwhile.
-    let Some(earlier) = RULES.rows(&statement, &with(vec![arg::text(&rule.query)]), earlier)?.pop() else { return Ok(()) };
+    let Some(earlier) = RULES.rows(&statement, &with(vec![arg::text(&rule.query)]), earlier)?.pop() else {
+        return Ok(());
+    };
     let accepted = present.still_accepted(earlier.as_ref());
     let statement = format!(
         "UPDATE gundb.table_rule SET (first_count, last_count, obstacle, checked) = ($4, $5, NULL, now()) WHERE {THIS}"
@@ -128,7 +130,11 @@ pub fn record_rule(rule: &Rule, outcome: core::result::Result<&Breaches, &str>) 
 pub fn rule_position(rule: &Rule) -> Result<Option<Clock>> {
     let statement = "SELECT checked FROM gundb.rule_position WHERE relation = $1 AND name = $2";
     let args = [arg::oid(rule.table), arg::text(&rule.name)];
-    if Feature::Losses.is_installed() { Ok(RULES.rows(statement, &args, |row| row.clock(1).ok()?)?.pop()) } else { Ok(None) }
+    if Feature::Losses.is_installed() {
+        Ok(RULES.rows(statement, &args, |row| row.clock(1).ok()?)?.pop())
+    } else {
+        Ok(None)
+    }
 }
 
 /// Records that, and deletes the positions of rules that are gone.
@@ -183,9 +189,8 @@ pub fn find_breaches(table: Oid, query: &str, runs: bool) -> Result<Breaches> {
     let outcome = spi::as_table_owner(table, || {
         let _path = GucGuard::new(c"search_path", &path);
         let of_row = |row: Row| Some(breaches(row.int8(1)?, row.text_array(2)));
- Query::caller_with_own_path(Mode::Read).rows_once(&statement, of_row)
+        Query::caller_with_own_path(Mode::Read).rows_once(&statement, of_row)
     });
     // That also takes back whatever settings the query has changed.
     trial.undo().and(outcome).map(|mut found| found.pop().unwrap_or_default())
 }
-

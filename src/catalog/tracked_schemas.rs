@@ -1,7 +1,7 @@
 //! The tables of a schema as `track_schema` sees them, and those that wait to be tracked.
 
-use crate::catalog::query::{Query};
 use crate::catalog::argument::texts;
+use crate::catalog::query::Query;
 use crate::catalog::{Feature, extension, quote_identifier, table_label};
 use crate::error::Result;
 use crate::pg::spi::{Arg, Mode, Row, arg};
@@ -35,7 +35,8 @@ pub fn references_in_schema(schema: &str) -> Result<Vec<(Oid, Oid, String)>> {
           FROM pg_constraint k JOIN pg_namespace n ON n.oid = k.connamespace
          WHERE k.contype = 'f' AND k.conparentid = 0
            AND coalesce(pg_partition_root(k.conrelid), k.conrelid) <> k.confrelid AND n.nspname = $1 ORDER BY k.conname";
-    Query::caller(Mode::Latest).rows(statement, &[arg::text(schema)], |row| Some((row.oid(1)?, row.oid(2)?, row.text(3)?)))
+    Query::caller(Mode::Latest)
+        .rows(statement, &[arg::text(schema)], |row| Some((row.oid(1)?, row.oid(2)?, row.text(3)?)))
 }
 
 /// Returns a table, unless it was dropped.
@@ -83,7 +84,10 @@ pub fn lock_table_usage() -> Result<(i64, i64, i64)> {
     let statement = "SELECT (SELECT count(*) FROM pg_lock_status()),
                             current_setting('max_locks_per_transaction')::bigint,
                             current_setting('max_connections')::bigint + current_setting('max_prepared_transactions')::bigint";
-    Ok(Query::caller(Mode::Latest).rows(statement, &[], |row| Some((row.int8(1)?, row.int8(2)?, row.int8(3)?)))?.pop().unwrap_or_default())
+    Ok(Query::caller(Mode::Latest)
+        .rows(statement, &[], |row| Some((row.int8(1)?, row.int8(2)?, row.int8(3)?)))?
+        .pop()
+        .unwrap_or_default())
 }
 
 /// A column, with the facts that say whether it may surprise at several sites.
@@ -138,7 +142,11 @@ pub fn likely_sequence(table: Oid, column: &str) -> Result<Option<String>> {
 
 /// Returns the qualified name of a relation that the caller's search path finds.
 pub fn resolve_relation(name: &str) -> Result<String> {
-    let relation = Query::caller_with_own_path(Mode::Read).value("SELECT $1::pg_catalog.regclass::pg_catalog.oid", &[arg::text(name)], Row::oid)?;
+    let relation = Query::caller_with_own_path(Mode::Read).value(
+        "SELECT $1::pg_catalog.regclass::pg_catalog.oid",
+        &[arg::text(name)],
+        Row::oid,
+    )?;
     table_label(relation.unwrap_or(Oid::INVALID))
 }
 
@@ -189,9 +197,8 @@ pub fn replace_waiting_tables(tables: &[Oid], waiting: &[WaitingTable]) -> Resul
         arg::array(pg_sys::BOOLOID, waiting.iter().map(|one| Some(one.is_refused.into()))),
     ];
     let statement = "DELETE FROM gundb.table_waiting WHERE relation::oid = ANY ($1)";
-Query::owner(Mode::Latest).run(statement, &removed)?;
-            let insert = "INSERT INTO gundb.table_waiting
+    Query::owner(Mode::Latest).run(statement, &removed)?;
+    let insert = "INSERT INTO gundb.table_waiting
                           SELECT w.relation, w.request::jsonb, w.is_refused FROM unnest($1, $2, $3) w (relation, request, is_refused)";
-            Query::owner(Mode::Latest).run(insert, &added)
+    Query::owner(Mode::Latest).run(insert, &added)
 }
-

@@ -1,6 +1,6 @@
 //! The sequences from which a tracked table takes integers. The statements run as the table's owner.
 
-use crate::catalog::query::{Query};
+use crate::catalog::query::Query;
 use crate::catalog::tables::quote_identifier;
 use crate::catalog::{extension, table_label};
 use crate::error::Result;
@@ -136,7 +136,9 @@ pub fn create_sequence(schema: &str, name: &str, type_max: i64, increment: i64) 
 pub fn greatest_in(table: Oid, column: &str, Block { first, last }: Block) -> Result<Option<i64>> {
     let (column, table) = (quote_identifier(column), table_label(table)?);
     let statement = format!("SELECT max({column})::bigint FROM {table} WHERE {column} BETWEEN $1 AND $2");
-    Ok(Query::caller(Mode::Latest).filter_map(&statement, &[arg::int8(first), arg::int8(last)], |row| row.int8(1))?.pop())
+    Ok(Query::caller(Mode::Latest)
+        .filter_map(&statement, &[arg::int8(first), arg::int8(last)], |row| row.int8(1))?
+        .pop())
 }
 
 /// Returns true if the integers at a position of a unique index count up without gaps, among all rows that agree in its
@@ -151,9 +153,11 @@ pub fn runs_without_gaps(table: Oid, index: Oid, at: usize) -> Result<bool> {
                       (SELECT string_agg(pg_get_indexdef($1, k, false), ', ') FROM generate_series(1, i.indnkeyatts) k WHERE k <> $2))
           FROM pg_index i WHERE i.indexrelid = $1";
     let count = || {
- let statement = Query::caller(Mode::Latest).value(query, &[arg::oid(index), arg::int8(at as i64 + 1)], Row::text)?;
- statement.map_or(Ok(false), |statement| Query::caller(Mode::Latest).is_true(&statement, &[])) };
- spi::as_table_owner(table, || spi::without_forced_row_security(count))
+        let statement =
+            Query::caller(Mode::Latest).value(query, &[arg::oid(index), arg::int8(at as i64 + 1)], Row::text)?;
+        statement.map_or(Ok(false), |statement| Query::caller(Mode::Latest).is_true(&statement, &[]))
+    };
+    spi::as_table_owner(table, || spi::without_forced_row_security(count))
 }
 
 impl Sequence {

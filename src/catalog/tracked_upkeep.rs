@@ -1,9 +1,9 @@
 //! This site's own notes on tracked tables: the definitions that their columns follow (`gundb.table_column`), and
 //! errors of the worker (`gundb.table_failure`).
 
-use crate::catalog::query::{Query};
 use crate::catalog::Feature;
 use crate::catalog::argument::{int8s, texts};
+use crate::catalog::query::Query;
 use crate::error::Result;
 use crate::pg::spi::{Mode, Row, arg};
 use pgrx::pg_sys::Oid;
@@ -68,4 +68,3 @@ pub fn set_table_failure(table: Oid, message: Option<&str>) -> Result<()> {
          WHERE $2 IS NOT NULL AND NOT EXISTS (SELECT FROM gundb.table_failure WHERE relation = $1 AND message = $2)";
     NOTES.run(statement, &[arg::oid(table), arg::text_or_null(message)])
 }
-

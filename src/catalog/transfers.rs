@@ -2,7 +2,7 @@
 //!
 //! Must hold: whoever changes the parts that a peer's session has sent holds the lock of the peer's row.
 
-use crate::catalog::query::{Query};
+use crate::catalog::query::Query;
 use crate::catalog::{BufferKey, Feature, count_buffered_parts, delete_buffered, delete_buffered_of};
 use crate::error::{Error, Result, state};
 use crate::pg::spi::{Mode, Row, arg};
@@ -16,7 +16,11 @@ fn decoded(row: Row) -> Option<Transfers> {
 /// Returns the records of all peers.
 pub fn all_transfers() -> Result<BTreeMap<String, Transfers>> {
     let named = |row: Row| row.text(2).zip(decoded(row));
-    Ok(Query::owner(Mode::Read).as_of_now().filter_map("SELECT state, peer FROM gundb.transfer", &[], named)?.into_iter().collect())
+    Ok(Query::owner(Mode::Read)
+        .as_of_now()
+        .filter_map("SELECT state, peer FROM gundb.transfer", &[], named)?
+        .into_iter()
+        .collect())
 }
 
 /// Returns a peer's record, without the transactions of which somebody has deleted parts.

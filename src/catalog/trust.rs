@@ -2,7 +2,7 @@
 //!
 //! Unsafe: a lookup without a statement, since each delivery reads a note.
 
-use crate::catalog::query::{Query};
+use crate::catalog::query::Query;
 use crate::catalog::{Feature, has_peered, lookup, quote_identifier, quote_literal, site_if_any, text_array_arg};
 use crate::error::{Result, internal};
 use crate::pg::spi::{self, Mode, Row, arg};
@@ -11,7 +11,6 @@ use gundb_core::Clock;
 use gundb_core::json::Printer;
 use gundb_trust::{Fingerprint, Invitation, Terms, lost};
 use pgrx::pg_sys::{self, Datum};
-
 
 pub fn trust_note(name: &str) -> Result<Option<String>> {
     let mut printer = None;
@@ -29,8 +28,8 @@ pub fn trust_note(name: &str) -> Result<Option<String>> {
 }
 
 pub fn trust_notes(prefix: &str) -> Result<Vec<String>> {
-let statement = "SELECT note::text FROM gundb.trust_note WHERE pg_catalog.starts_with(name, $1)";
-Query::owner(Mode::Read).as_of_now().rows(statement, &[arg::text(prefix)], |row| row.text(1))
+    let statement = "SELECT note::text FROM gundb.trust_note WHERE pg_catalog.starts_with(name, $1)";
+    Query::owner(Mode::Read).as_of_now().rows(statement, &[arg::text(prefix)], |row| row.text(1))
 }
 
 /// Stores a note, or removes it.
@@ -117,16 +116,19 @@ pub fn create_invited_role(role: &str, verifier: &str, device: &str) -> Result<b
                 (SELECT pg_catalog.to_json(expires) #>> '{{}}' FROM gundb.invitation WHERE name = $2)"
     );
     let texts = |row: Row| Some([1, 2, 3].map(|column| row.text(column)));
- let found = Query::owner(Mode::Read).as_of_now().first(&statement, &[arg::text(role), arg::text(device)], texts)?;
- let [purpose, present, expires] = found.unwrap_or_default();
+    let found = Query::owner(Mode::Read).as_of_now().first(&statement, &[arg::text(role), arg::text(device)], texts)?;
+    let [purpose, present, expires] = found.unwrap_or_default();
     if present.is_some() && present != purpose {
         return Ok(false);
     }
     let (verb, role) = (if present.is_some() { "ALTER" } else { "CREATE" }, quote_identifier(role));
     let [verifier, purpose, expires] =
         [Some(verifier), purpose.as_deref(), expires.as_deref()].map(Option::unwrap_or_default).map(quote_literal);
-    Query::caller(Mode::Write).run_all_once([format!("{verb} ROLE {role} LOGIN PASSWORD {verifier} VALID UNTIL {expires}"), format!("COMMENT ON ROLE {role} IS {purpose}")])?;
-Ok(true)
+    Query::caller(Mode::Write).run_all_once([
+        format!("{verb} ROLE {role} LOGIN PASSWORD {verifier} VALID UNTIL {expires}"),
+        format!("COMMENT ON ROLE {role} IS {purpose}"),
+    ])?;
+    Ok(true)
 }
 
 /// Gives the role of an invited device its own password, for an unlimited time.
@@ -159,5 +161,5 @@ pub fn missing_hba_line(role: &str) -> Result<Option<String>> {
 /// Returns true if the caller may serve peers, as `gundb.grant_daemon` allows.
 pub fn may_serve_peers() -> Result<bool> {
     let statement = "SELECT pg_catalog.has_function_privilege('gundb.session_greet(text)', 'EXECUTE')";
-        Query::caller(Mode::Read).is_true(statement, &[])
+    Query::caller(Mode::Read).is_true(statement, &[])
 }

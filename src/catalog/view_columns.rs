@@ -1,12 +1,12 @@
 //! Columns of views' tables: changes, dependent objects, and statements that alter or write them.
 
-use crate::catalog::query::{Query};
+use crate::catalog::query::Query;
 use crate::catalog::table_label;
 use crate::catalog::tables::quote_identifier;
 use crate::catalog::view_keys::{change_key, has_key, put_has_given_key, unnested};
 use crate::catalog::view_rows::{has_row_triggers, sql_type};
 use crate::error::{Error, Result, state};
-use crate::pg::spi::{Mode, arg, Row};
+use crate::pg::spi::{Mode, Row, arg};
 use gundb_core::view::View;
 use pgrx::pg_sys::Oid;
 
@@ -48,14 +48,14 @@ impl ColumnChanges {
 pub fn has_column(relation: Oid, name: &str) -> Result<bool> {
     let statement = "SELECT FROM pg_catalog.pg_attribute
                           WHERE attrelid = $1 AND attname = $2::pg_catalog.name AND attnum > 0 AND NOT attisdropped";
-        Query::caller(Mode::Read).exists(statement, &[arg::oid(relation), arg::text(name)])
+    Query::caller(Mode::Read).exists(statement, &[arg::oid(relation), arg::text(name)])
 }
 
 /// Raises an error if other objects, including indexes, depend on columns to be dropped. PostgreSQL would drop some of
 /// them silently.
 pub fn refuse_depended(relation: Oid, columns: &[String]) -> Result<()> {
     let label = table_label(relation)?;
-let statement = "SELECT pg_catalog.string_agg(DISTINCT d.name || ' depends on column ' || d.attname, E'\\n')
+    let statement = "SELECT pg_catalog.string_agg(DISTINCT d.name || ' depends on column ' || d.attname, E'\\n')
                    FROM (SELECT a.attname,
                                 pg_catalog.pg_describe_object(
                                     CASE WHEN r.oid IS NULL THEN d.classid ELSE 'pg_catalog.pg_class'::pg_catalog.regclass END,
@@ -70,7 +70,11 @@ let statement = "SELECT pg_catalog.string_agg(DISTINCT d.name || ' depends on co
                           WHERE d.refclassid = 'pg_catalog.pg_class'::pg_catalog.regclass AND d.refobjid = $1
                             AND a.attname = ANY ($2) AND d.deptype IN ('n', 'a')
                             AND own.oid IS NULL) AS d";
-let found = Query::caller(Mode::Read).as_of_now().value(statement, &[arg::oid(relation), super::text_array_arg(Some(columns))], Row::text)?;
+    let found = Query::caller(Mode::Read).as_of_now().value(
+        statement,
+        &[arg::oid(relation), super::text_array_arg(Some(columns))],
+        Row::text,
+    )?;
     let Some(found) = found else { return Ok(()) };
     Err(Error::new(
         state::DEPENDENT_OBJECTS,

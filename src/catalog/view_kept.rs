@@ -1,7 +1,7 @@
 //! The [entries](gundb_site::kept) of kept state.
 
-use crate::catalog::query::{Query};
 use crate::catalog::Feature;
+use crate::catalog::query::Query;
 use crate::error::Result;
 use crate::pg::spi::{self, Mode, arg};
 

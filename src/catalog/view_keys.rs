@@ -6,11 +6,11 @@
 //! | can be NULL | `UNIQUE NULLS NOT DISTINCT` | full |
 //! | has no columns | unique, on the constant `true` | full |
 
-use crate::catalog::query::{Query};
+use crate::catalog::query::Query;
 use crate::catalog::table_label;
 use crate::catalog::tables::quote_identifier;
 use crate::error::Result;
-use crate::pg::spi::{Mode, arg, Row};
+use crate::pg::spi::{Mode, Row, arg};
 use gundb_core::view::{Key, KeyPart};
 use gundb_core::{Datum, DatumType};
 use pgrx::pg_sys::Oid;
@@ -64,21 +64,20 @@ pub fn key_index(key: &Key, relation: Oid) -> Result<Option<Oid>> {
 pub(super) fn change_key(old: &Key, new: &Key, relation: Oid) -> Result<Vec<String>> {
     let (label, index) = (table_label(relation)?, arg::oid_or_null(key_index(old, relation)?));
     let statement = format!("DELETE FROM ONLY {label} WHERE {} IS NULL", name(part));
-for (part, _) in old.0.iter().zip(&new.0).filter(|(old, new)| old.is_nullable && !new.is_nullable) {
-            Query::caller(Mode::Latest).run(&statement, &[])?;
-        }
-        if old.is_nullable() == new.is_nullable() {
-            return Ok(Vec::new());
-        }
-        let drop =
-            "SELECT format('DROP CONSTRAINT %I', conname) FROM pg_constraint WHERE conindid = $1 AND contype <> 'f'";
-        let mut actions = Query::caller(Mode::Latest).rows(drop, &[index], |row| row.text(1))?;
-        if new.is_nullable() {
-            actions.extend(new.0.iter().map(|part| format!("ALTER {} DROP NOT NULL", name(part))));
-            actions.push("REPLICA IDENTITY FULL".to_owned());
-        }
-        actions.extend(key_constraint(new).map(|constraint| format!("ADD {constraint}")));
-        Ok(actions)
+    for (part, _) in old.0.iter().zip(&new.0).filter(|(old, new)| old.is_nullable && !new.is_nullable) {
+        Query::caller(Mode::Latest).run(&statement, &[])?;
+    }
+    if old.is_nullable() == new.is_nullable() {
+        return Ok(Vec::new());
+    }
+    let drop = "SELECT format('DROP CONSTRAINT %I', conname) FROM pg_constraint WHERE conindid = $1 AND contype <> 'f'";
+    let mut actions = Query::caller(Mode::Latest).rows(drop, &[index], |row| row.text(1))?;
+    if new.is_nullable() {
+        actions.extend(new.0.iter().map(|part| format!("ALTER {} DROP NOT NULL", name(part))));
+        actions.push("REPLICA IDENTITY FULL".to_owned());
+    }
+    actions.extend(key_constraint(new).map(|constraint| format!("ADD {constraint}")));
+    Ok(actions)
 }
 
 /// Arranges keys as statements take them: the texts of each column together.

@@ -3,8 +3,8 @@
 //!
 //! Must hold: both are read and written under the lock of the key's state, and as of now.
 
-use crate::catalog::query::{Query};
 use crate::catalog::argument::uuids;
+use crate::catalog::query::Query;
 use crate::error::Result;
 use crate::pg::spi::{Arg, Mode, arg};
 use std::collections::BTreeSet;
@@ -17,7 +17,7 @@ pub struct ViewKey<'a>(pub i32, pub &'a [u8]);
 impl ViewKey<'_> {
     /// Returns the view and the key as arguments, followed by others.
     fn args(self, others: &[Arg]) -> Vec<Arg> {
- [&[arg::int4(self.0), arg::bytea(self.1)], others].concat()
+        [&[arg::int4(self.0), arg::bytea(self.1)], others].concat()
     }
 
     /// Returns those of some members that the key has. Each is looked up by itself, whatever the statistics say.
@@ -26,7 +26,7 @@ impl ViewKey<'_> {
             "SELECT (SELECT m.member FROM gundb.view_member m WHERE (m.view, m.key, m.member) = ($1, $2, wanted))
                            FROM unnest($3) wanted";
         let args = || self.args(&[uuids(members.iter().map(Uuid::as_bytes))]);
-Ok(Query::owner(Mode::Latest).filter_map(statement, args, |row| row.id(1))?.into_iter().collect())
+        Ok(Query::owner(Mode::Latest).filter_map(statement, args, |row| row.id(1))?.into_iter().collect())
     }
 
     pub fn add_members(self, members: &BTreeSet<Uuid>) -> Result<()> {

@@ -1,6 +1,6 @@
 //! The tables of views: creating them, statements that read and write their rows, and checks of their structure.
 
-use crate::catalog::query::{Query};
+use crate::catalog::query::Query;
 use crate::catalog::table_label;
 use crate::catalog::tables::{hand_over, quote_identifier, quote_literal};
 use crate::catalog::view_keys::{
@@ -9,7 +9,7 @@ use crate::catalog::view_keys::{
 use crate::error::{Result, internal};
 use crate::pg::datum;
 use crate::pg::guc::GucGuard;
-use crate::pg::spi::{self, Mode, arg, Row};
+use crate::pg::spi::{self, Mode, Row, arg};
 use crate::state::drop_permission;
 use gundb_core::DatumType;
 use gundb_core::view::{ColumnType, View};
@@ -40,16 +40,16 @@ pub fn create_view_table(view: &View, stream: &str, place: &super::QualifiedName
     let columns = view.column_names().into_iter().map(|name| format!("{} {}", quote_identifier(name), types[name]));
     let columns = Vec::from_iter(columns.chain(key_constraint(&view.key))).join(", ");
     let statements = [
-                format!("CREATE TABLE {table} ({columns}) WITH (fillfactor = 80)"),
-                format!(
-                    "CREATE TRIGGER gundb_guard BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON {table}
+        format!("CREATE TABLE {table} ({columns}) WITH (fillfactor = 80)"),
+        format!(
+            "CREATE TRIGGER gundb_guard BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON {table}
                          FOR EACH STATEMENT EXECUTE FUNCTION gundb.guard_view()"
-                ),
-                format!("ALTER TABLE {table} ENABLE ALWAYS TRIGGER gundb_guard"),
-                format!("COMMENT ON TABLE {table} IS {}", quote_literal(&format!("gundb view of stream \"{stream}\""))),
-            ];
-            Query::owner(Mode::Write).run_all_once(statements.into_iter().chain(key_statements(&view.key, &table)))?;
-hand_over(&table, caller)
+        ),
+        format!("ALTER TABLE {table} ENABLE ALWAYS TRIGGER gundb_guard"),
+        format!("COMMENT ON TABLE {table} IS {}", quote_literal(&format!("gundb view of stream \"{stream}\""))),
+    ];
+    Query::owner(Mode::Write).run_all_once(statements.into_iter().chain(key_statements(&view.key, &table)))?;
+    hand_over(&table, caller)
 }
 
 /// Returns those of the columns that are NULL in every row.
@@ -61,8 +61,8 @@ pub fn null_columns<'a>(relation: Oid, names: &[&'a str]) -> Result<Vec<&'a str>
     let has_value = |name: &&str| format!("EXISTS (SELECT FROM {label} WHERE {} IS NOT NULL)", quote_identifier(name));
     let statement = format!("SELECT {}", names.iter().map(has_value).collect::<Vec<_>>().join(", "));
     let flags = |row: Row| (1..=names.len()).map(|column| row.bool(column)).collect::<Option<Vec<_>>>();
- let has_values = Query::caller(Mode::Write).rows_once(&statement, flags)?.concat();
- Ok(names.iter().zip(has_values).filter(|(_, has_value)| !has_value).map(|(name, _)| *name).collect())
+    let has_values = Query::caller(Mode::Write).rows_once(&statement, flags)?.concat();
+    Ok(names.iter().zip(has_values).filter(|(_, has_value)| !has_value).map(|(name, _)| *name).collect())
 }
 
 /// Returns true if a row of a view has NULL in a column.
@@ -80,22 +80,20 @@ pub fn set_maintained(stream: Oid, maintained: bool) -> Result<()> {
     let label = table_label(stream)?;
     let statement = "SELECT pg_catalog.quote_ident(tgname) FROM pg_catalog.pg_trigger
                   WHERE tgrelid = $1 AND tgfoid = pg_catalog.to_regproc('gundb.maintain')";
-let found = Query::owner(Mode::Write).value(statement, &[arg::oid(stream)], Row::text)?;
-            if found.is_some() == maintained {
-                return Ok(());
-            }
-            if maintained {
-                Query::owner(Mode::Write).run_once(&format!(
-                        "CREATE TRIGGER {MAINTAIN} AFTER INSERT ON {label}
+    let found = Query::owner(Mode::Write).value(statement, &[arg::oid(stream)], Row::text)?;
+    if found.is_some() == maintained {
+        return Ok(());
+    }
+    if maintained {
+        Query::owner(Mode::Write).run_once(&format!(
+            "CREATE TRIGGER {MAINTAIN} AFTER INSERT ON {label}
                              FOR EACH STATEMENT EXECUTE FUNCTION gundb.maintain()"
-                    ))?;
-                let always = format!("ALTER TABLE {label} ENABLE ALWAYS TRIGGER {MAINTAIN}");
-                return Query::owner(Mode::Write).run_once(&always);
-            }
-            let trigger = found.unwrap_or_default();
-            drop_permission::allowed(|| {
-                Query::owner(Mode::Write).run_once(&format!("DROP TRIGGER {trigger} ON {label}"))
-            })
+        ))?;
+        let always = format!("ALTER TABLE {label} ENABLE ALWAYS TRIGGER {MAINTAIN}");
+        return Query::owner(Mode::Write).run_once(&always);
+    }
+    let trigger = found.unwrap_or_default();
+    drop_permission::allowed(|| Query::owner(Mode::Write).run_once(&format!("DROP TRIGGER {trigger} ON {label}")))
 }
 
 /// Statements that write and read a view's rows. Arguments are text arrays, one for each column.
@@ -161,7 +159,7 @@ pub(super) fn has_row_triggers(relation: Oid) -> Result<bool> {
     const BEFORE_ROW: i32 = 1 | 2;
     let statement = "SELECT EXISTS (SELECT FROM pg_catalog.pg_trigger
                                  WHERE tgrelid = $1 AND tgtype::integer & $2 = $2 AND NOT tgisinternal)";
-Query::caller(Mode::Read).as_of_now().is_true(statement, &[arg::oid(relation), arg::int4(BEFORE_ROW)])
+    Query::caller(Mode::Read).as_of_now().is_true(statement, &[arg::oid(relation), arg::int4(BEFORE_ROW)])
 }
 
 /// Returns whether anything that users have added to a view's table can refuse a row: a constraint, an index, a
@@ -187,7 +185,9 @@ pub fn can_refuse(view: &View, relation: Oid) -> Result<bool> {
                                            SELECT FROM pg_catalog.pg_index i
                                             WHERE i.indrelid = c.oid AND i.indisprimary AND a.attnum = ANY (i.indkey))))
                    FROM pg_catalog.pg_class c WHERE c.oid = $1";
-Query::caller(Mode::Read).as_of_now().is_true(statement, &[arg::oid(relation), super::text_array_arg(Some(&ours)), arg::oid(index)])
+    Query::caller(Mode::Read)
+        .as_of_now()
+        .is_true(statement, &[arg::oid(relation), super::text_array_arg(Some(&ours)), arg::oid(index)])
 }
 
 /// Runs a statement of [`RowStatements`] with values by column. Returns the number of rows.
@@ -223,7 +223,7 @@ fn plain_output() -> impl Sized {
 pub fn read_rows(statement: &str, keys: &[Vec<Option<String>>], columns: usize) -> Result<Vec<Vec<Option<String>>>> {
     let _plain = plain_output();
     let args = || keys.iter().map(|key| texts_arg(key)).collect::<Vec<_>>();
- Query::caller(Mode::Read).rows(statement, args, |row| Some((1..=columns).map(|column| row.text(column)).collect()))
+    Query::caller(Mode::Read).rows(statement, args, |row| Some((1..=columns).map(|column| row.text(column)).collect()))
 }
 
 /// Runs the statement for one row, with its values. Returns the number of rows.
@@ -238,14 +238,18 @@ pub fn as_printed(view: &View, values: &[Option<String>]) -> Result<Vec<Option<S
     let column = |(at, column)| format!("${}::text::{}::text", at + 1, sql_type(column));
     let columns = view.columns.0.iter().enumerate().map(column).collect::<Vec<_>>().join(", ");
     let args = || values.iter().map(|value| arg::text_or_null(value.as_deref())).collect::<Vec<_>>();
- let texts = |row: Row| Some((1..=values.len()).map(|column| row.text(column)).collect());
- Query::caller(Mode::Read).first(&format!("SELECT {columns}"), args, texts)?.ok_or_else(|| internal("a SELECT gave no row"))
+    let texts = |row: Row| Some((1..=values.len()).map(|column| row.text(column)).collect());
+    Query::caller(Mode::Read)
+        .first(&format!("SELECT {columns}"), args, texts)?
+        .ok_or_else(|| internal("a SELECT gave no row"))
 }
 
 /// Parses a text as a PostgreSQL type under the session's settings, and returns the value as JSON.
 pub fn read_as_json(type_name: &str, text: &str) -> Result<String> {
     let statement = format!("SELECT pg_catalog.to_jsonb($1::text::{type_name})::text");
-        Query::caller(Mode::Read).value(&statement, &[arg::text(text)], Row::text)?.ok_or_else(|| internal("a SELECT gave no row"))
+    Query::caller(Mode::Read)
+        .value(&statement, &[arg::text(text)], Row::text)?
+        .ok_or_else(|| internal("a SELECT gave no row"))
 }
 
 /// Returns whether a view's table still has the columns and the key that maintenance requires.
@@ -259,8 +263,8 @@ pub fn fits_view(view: &View, relation: Oid) -> Result<bool> {
                               LEFT JOIN pg_catalog.pg_attribute a
                                      ON a.attrelid = $1 AND a.attname = expected.name AND NOT a.attisdropped
                              WHERE a.attname IS NULL OR a.atttypid <> expected.type::pg_catalog.regtype OR a.atttypmod <> -1)";
-let args = [arg::oid(relation), super::text_array_arg(Some(&names)), super::text_array_arg(Some(&types))];
-            Query::caller(Mode::Read).as_of_now().is_true(statement, &args)
+    let args = [arg::oid(relation), super::text_array_arg(Some(&names)), super::text_array_arg(Some(&types))];
+    Query::caller(Mode::Read).as_of_now().is_true(statement, &args)
 }
 
 /// Passes the rows of a view to `found` as texts, in the order of their keys. Only those are included that the caller
@@ -277,7 +281,9 @@ pub fn each_row_by_key(view: &View, relation: Oid, mut found: impl FnMut(&[Optio
     let _plain = plain_output();
     let statement = format!("SELECT {} FROM ONLY {label} t ORDER BY {order}", texts.join(", "));
     Query::caller(Mode::Read).each(&statement, |row| {
-            // SAFETY: each column is text.
-            let text = |column| row.datum(column).map(|datum| unsafe { datum::text_of(datum) });
-            found(&(1..=texts.len()).map(text).collect::<Vec<_>>()); Ok(()) })
+        // SAFETY: each column is text.
+        let text = |column| row.datum(column).map(|datum| unsafe { datum::text_of(datum) });
+        found(&(1..=texts.len()).map(text).collect::<Vec<_>>());
+        Ok(())
+    })
 }

@@ -1,13 +1,13 @@
 //! Definitions of views, and the objects that depend on them.
 
-use crate::catalog::query::{Query};
+use crate::catalog::query::Query;
 use crate::catalog::upcasts::{has_view_upcasts, set_view_upcasts};
 use crate::catalog::{Feature, table_label};
 use crate::error::{Error, Result, internal, state};
 use crate::pg::spi::{self, Mode, Row, arg};
 use gundb_core::upcast::Upcasts;
 use gundb_core::view::Definition;
-use pgrx::pg_sys::{Oid};
+use pgrx::pg_sys::Oid;
 use uuid::Uuid;
 
 /// A row of `gundb.view_definition`.
@@ -83,9 +83,12 @@ const VIEW_COLUMNS: &str = "relation::oid, number, stream, columns::text, key, t
                             CASE WHEN initial IS NOT NULL THEN gundb.view_reducer(relation)::oid END, initial::text";
 
 /// Returns an expression for the types that begin the rows of view `d`, which is NULL if there are none.
-pub(super) fn begins_expression() -> &'static str { if Feature::ViewBegins.is_installed() {
+pub(super) fn begins_expression() -> &'static str {
+    if Feature::ViewBegins.is_installed() {
         "(SELECT b.types FROM gundb.view_begin b WHERE b.view = d.number)"
-    } else { "NULL::text[]" }
+    } else {
+        "NULL::text[]"
+    }
 }
 
 /// Returns a query for the records of views, which ends with `clauses`.
@@ -98,7 +101,8 @@ fn select_records(clauses: &str) -> Result<String> {
     Ok(format!("SELECT {VIEW_COLUMNS}, {}, {upcasts} FROM gundb.view_definition d {clauses}", begins_expression()))
 }
 
-fn record(row: Row) -> Option<ViewRecord> { Some(ViewRecord {
+fn record(row: Row) -> Option<ViewRecord> {
+    Some(ViewRecord {
         relation: row.oid(1)?,
         number: row.int4(2)?,
         stream: row.text(3)?,
@@ -117,7 +121,7 @@ fn record(row: Row) -> Option<ViewRecord> { Some(ViewRecord {
 /// Returns the views of a stream, in the order in which they are maintained.
 pub fn views_of(stream: &str) -> Result<Vec<ViewRecord>> {
     let statement = select_records("WHERE stream = $1 ORDER BY number")?;
-                Query::owner(Mode::Read).as_of_now().rows(&statement, &[arg::text(stream)], record)
+    Query::owner(Mode::Read).as_of_now().rows(&statement, &[arg::text(stream)], record)
 }
 
 /// Returns the view with this table.
@@ -128,7 +132,7 @@ pub fn view_of_table(relation: Oid) -> Result<Option<ViewRecord>> {
 /// Returns the view with this table, as the active snapshot shows it.
 pub fn view_in_snapshot(relation: Oid) -> Result<Option<ViewRecord>> {
     let statement = select_records("WHERE relation = $1")?;
-            Query::owner(Mode::Read).first(&statement, &[arg::oid(relation)], record)
+    Query::owner(Mode::Read).first(&statement, &[arg::oid(relation)], record)
 }
 
 /// Returns the stream of the view whose table has this name, with or without a schema.
@@ -137,7 +141,7 @@ pub fn stream_of_view(name: &str) -> Result<Option<String>> {
                    JOIN pg_catalog.pg_class c ON c.oid = d.relation
                    JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
                   WHERE $1 IN (c.relname, pg_catalog.format('%s.%s', n.nspname, c.relname)) ORDER BY d.number LIMIT 1";
-Query::owner(Mode::Read).needs(Feature::Views).value(statement, &[arg::text(name)], Row::text)
+    Query::owner(Mode::Read).needs(Feature::Views).value(statement, &[arg::text(name)], Row::text)
 }
 
 /// Returns all views, ordered by number.
@@ -146,67 +150,67 @@ pub fn views() -> Result<Vec<ViewRecord>> {
         return Ok(Vec::new());
     }
     let statement = select_records("ORDER BY number")?;
-                Query::owner(Mode::Read).as_of_now().rows(&statement, &[], record)
+    Query::owner(Mode::Read).as_of_now().rows(&statement, &[], record)
 }
 
 /// Turns a view's table into a plain one.
 pub fn detach_view(record: &ViewRecord) -> Result<()> {
     let label = table_label(record.relation)?;
     if record.reducer.is_some() {
-            Query::caller(Mode::Write).run_once(&format!("ALTER TABLE {label} ALTER COLUMN state DROP DEFAULT"))?;
-        }
-        Query::caller(Mode::Write).run_once(&format!("DROP TRIGGER gundb_guard ON {label}"))
+        Query::caller(Mode::Write).run_once(&format!("ALTER TABLE {label} ALTER COLUMN state DROP DEFAULT"))?;
+    }
+    Query::caller(Mode::Write).run_once(&format!("DROP TRIGGER gundb_guard ON {label}"))
 }
 
 /// Returns a number that no view has had.
 pub fn new_view_number() -> Result<i32> {
     let statement = "SELECT pg_catalog.nextval('gundb.view_number')::integer";
-            Query::owner(Mode::Write).value(statement, &[], Row::int4)?.ok_or_else(|| internal("a view was given no number"))
+    Query::owner(Mode::Write).value(statement, &[], Row::int4)?.ok_or_else(|| internal("a view was given no number"))
 }
 
 /// Stores the definition of a view.
 pub fn insert_view(record: &ViewRecord) -> Result<()> {
-let statement = "INSERT INTO gundb.view_definition
+    let statement = "INSERT INTO gundb.view_definition
                         (relation, number, stream, columns, key, types, filter, deletes, strict, initial)
                  VALUES ($1, $2, $3, $4::json, $5, $6, $7, $8, $9, $10::jsonb)";
-let args = [
-                arg::oid(record.relation),
-                arg::int4(record.number),
-                arg::text(&record.stream),
-                arg::text(&record.columns),
-                arg::text(&record.key),
-                super::text_array_arg(record.types.as_deref()),
-                arg::text_or_null(record.filter.as_deref()),
-                super::text_array_arg(Some(&record.deletes)),
-                arg::bool(record.strict),
-                arg::text_or_null(record.reducer.as_ref().map(|reducer| reducer.initial.as_str())),
-            ];
-             Query::owner(Mode::Write).run(statement, &args)?;
+    let args = [
+        arg::oid(record.relation),
+        arg::int4(record.number),
+        arg::text(&record.stream),
+        arg::text(&record.columns),
+        arg::text(&record.key),
+        super::text_array_arg(record.types.as_deref()),
+        arg::text_or_null(record.filter.as_deref()),
+        super::text_array_arg(Some(&record.deletes)),
+        arg::bool(record.strict),
+        arg::text_or_null(record.reducer.as_ref().map(|reducer| reducer.initial.as_str())),
+    ];
+    Query::owner(Mode::Write).run(statement, &args)?;
     set_view_upcasts(record.relation, &record.upcasts)
 }
 
 /// Gives a view a new number, under which its states are stored, and replaces its definition and upcasts.
 pub fn replace_view(record: &ViewRecord) -> Result<()> {
     set_view_upcasts(record.relation, &[])?;
-let args = [
-                arg::oid(record.relation),
-                arg::int4(record.number),
-                arg::text(&record.columns),
-                arg::text(&record.key),
-                super::text_array_arg(record.types.as_deref()),
-                arg::text_or_null(record.filter.as_deref()),
-                super::text_array_arg(Some(&record.deletes)),
-                arg::bool(record.strict),
-            ];
-            if !record.begins.is_empty() {
-                let number = arg::int4(record.number);
-                let args = [number, super::text_array_arg(Some(&record.begins))];
-                Query::owner(Mode::Write).run("INSERT INTO gundb.view_begin (view, types) VALUES ($1, $2)", &args)?;
-            }
-            let statement = "UPDATE gundb.view_definition
+    let args = [
+        arg::oid(record.relation),
+        arg::int4(record.number),
+        arg::text(&record.columns),
+        arg::text(&record.key),
+        super::text_array_arg(record.types.as_deref()),
+        arg::text_or_null(record.filter.as_deref()),
+        super::text_array_arg(Some(&record.deletes)),
+        arg::bool(record.strict),
+    ];
+    if !record.begins.is_empty() {
+        let number = arg::int4(record.number);
+        let args = [number, super::text_array_arg(Some(&record.begins))];
+        Query::owner(Mode::Write).run("INSERT INTO gundb.view_begin (view, types) VALUES ($1, $2)", &args)?;
+    }
+    let statement = "UPDATE gundb.view_definition
                                 SET number = $2, columns = $3::json, key = $4, types = $5, filter = $6, deletes = $7, strict = $8
                               WHERE relation = $1";
-             Query::owner(Mode::Latest).run(statement, &args)?;
+    Query::owner(Mode::Latest).run(statement, &args)?;
     set_view_upcasts(record.relation, &record.upcasts)
 }
 
@@ -218,7 +222,7 @@ pub fn delete_view(record: &ViewRecord) -> Result<()> {
     super::clear_contested(Some(record.relation))?;
     super::clear_ignored(record.relation)?;
     let args = [arg::oid(record.relation)];
-            Query::owner(Mode::Latest).run("DELETE FROM gundb.view_definition WHERE relation = $1", &args)
+    Query::owner(Mode::Latest).run("DELETE FROM gundb.view_definition WHERE relation = $1", &args)
 }
 
 /// Deletes everything that is stored under a view's number.
@@ -237,10 +241,10 @@ pub fn clear_view_states(number: i32) -> Result<()> {
 
 fn delete_rows_of_view(number: i32, tables: &[&str]) -> Result<()> {
     for table in tables {
-                let args = [arg::int4(number)];
-                Query::owner(Mode::Latest).run(&format!("DELETE FROM gundb.{table} WHERE view = $1"), &args)?;
-            }
-            Ok(())
+        let args = [arg::int4(number)];
+        Query::owner(Mode::Latest).run(&format!("DELETE FROM gundb.{table} WHERE view = $1"), &args)?;
+    }
+    Ok(())
 }
 
 /// Refuses to drop or detach a stream that has views.
@@ -261,7 +265,7 @@ pub fn refuse_if_viewed(stream: &str) -> Result<()> {
 pub fn is_guarded(relation: Oid) -> Result<bool> {
     let statement = "SELECT EXISTS (SELECT FROM pg_catalog.pg_trigger
                                          WHERE tgrelid = $1 AND tgfoid = pg_catalog.to_regproc('gundb.guard_view'))";
-        Query::caller(Mode::Latest).is_true(statement, &[arg::oid(relation)])
+    Query::caller(Mode::Latest).is_true(statement, &[arg::oid(relation)])
 }
 
 /// Returns the table of the view that this trigger protects.
@@ -269,7 +273,7 @@ pub fn view_of_trigger(trigger: Oid) -> Result<Option<String>> {
     let statement = "SELECT d.relation::pg_catalog.text FROM pg_catalog.pg_trigger t
                    JOIN gundb.view_definition d ON d.relation::oid = t.tgrelid
                   WHERE t.oid = $1 AND t.tgfoid = pg_catalog.to_regproc('gundb.guard_view')";
-Query::owner(Mode::Read).as_of_now().needs(Feature::Views).value(statement, &[arg::oid(trigger)], Row::text)
+    Query::owner(Mode::Read).as_of_now().needs(Feature::Views).value(statement, &[arg::oid(trigger)], Row::text)
 }
 
 /// Returns the table whose views a trigger maintains, with the stream's name while the stamp trigger exists. It does
@@ -282,7 +286,9 @@ pub fn maintained_by(trigger: Oid) -> Result<Option<(String, Option<String>)>> {
                    LEFT JOIN pg_catalog.pg_trigger s
                           ON s.tgrelid = t.tgrelid AND s.tgnargs = 1 AND s.tgfoid = pg_catalog.to_regproc('gundb.stamp')
                   WHERE t.oid = $1 AND t.tgfoid = pg_catalog.to_regproc('gundb.maintain')";
-Query::caller(Mode::Read).as_of_now().first(statement, &[arg::oid(trigger)], |row| Some((row.text(1)?, row.text(2))))
+    Query::caller(Mode::Read)
+        .as_of_now()
+        .first(statement, &[arg::oid(trigger)], |row| Some((row.text(1)?, row.text(2))))
 }
 
 /// Returns the error for an object that is not a view or does not exist.

@@ -1,14 +1,14 @@
 //! The worker's duties for the sites that dial this one. Their backends run only when they are called.
 
-use crate::worker::schedule::{Chore, Pass};
-use crate::state::shared::DatabaseSlot;
 use crate::catalog;
 use crate::error::Result;
 use crate::log::run;
 use crate::pg::activity;
 use crate::replication::store::DatabaseStore;
 use crate::state::listeners::{self, Audience};
+use crate::state::shared::DatabaseSlot;
 use crate::worker::chore::chore;
+use crate::worker::schedule::{Chore, Pass};
 use gundb_replication::reports::{AT_REST_MS, EVERY_MS, Reporter};
 use std::time::{Duration, Instant};
 

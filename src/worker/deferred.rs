@@ -3,11 +3,11 @@
 //! Must hold: deferred work is done within a minute after the obstacle has gone, and checking for it takes at most half
 //! of the worker's time.
 
-use crate::worker::schedule::{Chore, Pass};
 use crate::error::{Failure, Result};
 use crate::state::deferred::DeferredWork;
 use crate::state::shared::DatabaseSlot;
 use crate::worker::event_loop::uptime_ms;
+use crate::worker::schedule::{Chore, Pass};
 use crate::worker::transaction::transaction;
 use crate::worker::views::OutdatedViews;
 use crate::{apply, catalog, replication, view};

@@ -1,12 +1,12 @@
 //! Schedule for packing epochs. Runs with enough rows to fill whole blocks are packed often, those with few rows
 //! rarely. Old epochs are thinned along with the latter.
 
-use crate::worker::schedule::{Chore, Pass};
-use crate::state::shared::DatabaseSlot;
 use crate::catalog;
 use crate::error::Result;
 use crate::log::{epoch, run};
+use crate::state::shared::DatabaseSlot;
 use crate::worker::chore::chore;
+use crate::worker::schedule::{Chore, Pass};
 use gundb_core::Hlc;
 use gundb_core::epochs::hourly_before;
 use std::time::{Duration, Instant};
@@ -37,8 +37,8 @@ impl Chore for Packing {
 
     /// A large backlog takes at most a fifth of the time, as after an update from a release that packed nothing.
     fn rest(&self) -> u32 {
- 4
- }
+        4
+    }
 
     fn run(&mut self, pass: &mut Pass) -> Result<()> {
         let begun = pass.now;

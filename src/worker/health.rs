@@ -3,12 +3,12 @@
 //!
 //! Unsafe: background workers.
 
-use crate::worker::schedule::{Chore, Pass};
-use crate::state::shared::DatabaseSlot;
 use crate::error::Result;
 use crate::replication::alerts;
+use crate::state::shared::DatabaseSlot;
 use crate::worker::child::{self, Child};
 use crate::worker::chore::chore;
+use crate::worker::schedule::{Chore, Pass};
 use pgrx::pg_sys::{Datum, Oid};
 use std::time::{Duration, Instant};
 

@@ -1,7 +1,5 @@
 //! Schedule for the steps of the schema: starts their process, lets the events pass that wait for them, and reports.
 
-use crate::worker::schedule::{Chore, Pass};
-use crate::state::shared::DatabaseSlot;
 use crate::apply;
 use crate::catalog::{self, OutstandingStep, SchemaNote, StepFailure};
 use crate::error::Result;
@@ -10,8 +8,10 @@ use crate::log::{restore, run};
 use crate::migration::accept;
 use crate::migration::plan::{Duty, Job, Plan, are_entries_coming};
 use crate::migration::status::{Report, State};
+use crate::state::shared::DatabaseSlot;
 use crate::worker::child::Child;
 use crate::worker::chore::chore;
+use crate::worker::schedule::{Chore, Pass};
 use crate::worker::transaction::transaction;
 use gundb_core::retry::Backoff;
 use gundb_core::stream_name::SCHEMA_STREAM;

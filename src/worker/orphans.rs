@@ -1,10 +1,10 @@
 //! Schedule for the [watches](crate::tracking::conflicts::orphans::watch) of large tables.
 
-use crate::worker::schedule::{Chore, Pass};
-use crate::state::shared::DatabaseSlot;
 use crate::error::Result;
+use crate::state::shared::DatabaseSlot;
 use crate::tracking::conflicts::orphans::watch::{self, Watch};
 use crate::worker::chore::chore;
+use crate::worker::schedule::{Chore, Pass};
 use std::time::{Duration, Instant};
 
 const WHAT: &str = "look for orphans";
@@ -55,6 +55,6 @@ impl Chore for Orphans {
     }
 
     fn rest(&self) -> u32 {
- 9
- }
+        9
+    }
 }

@@ -2,11 +2,11 @@
 //!
 //! No message of its own is needed: a site that hears of news pulls, and a site that is pulled from answers.
 
-use crate::worker::schedule::{Chore, Pass};
-use crate::state::shared::DatabaseSlot;
 use crate::catalog;
 use crate::error::Result;
+use crate::state::shared::DatabaseSlot;
 use crate::worker::chore::chore;
+use crate::worker::schedule::{Chore, Pass};
 use gundb_core::report::{PROBE_EVERY_MS, probe_after_ms};
 use std::time::{Duration, Instant};
 

@@ -1,10 +1,10 @@
 //! Schedule for the [review](crate::review) of contested keys.
 
-use crate::worker::schedule::{Chore, Pass};
-use crate::state::shared::DatabaseSlot;
 use crate::error::Result;
 use crate::review::Review;
+use crate::state::shared::DatabaseSlot;
 use crate::worker::chore::chore;
+use crate::worker::schedule::{Chore, Pass};
 use gundb_core::stream_name::SYSTEM_STREAM;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -68,8 +68,8 @@ impl Chore for Reviews {
     }
 
     fn rest(&self) -> u32 {
- 9
- }
+        9
+    }
 
     fn run(&mut self, pass: &mut Pass) -> Result<()> {
         let now = pass.now;

@@ -3,8 +3,6 @@
 //!
 //! Unsafe: background workers, timeouts.
 
-use crate::worker::schedule::{Chore, Pass};
-use crate::state::shared::DatabaseSlot;
 use crate::catalog::{self, Rule};
 use crate::error::{Result, state};
 use crate::log::run;
@@ -12,12 +10,14 @@ use crate::pg::activity;
 use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::guc::GucGuard;
 use crate::settings;
+use crate::state::shared::DatabaseSlot;
 use crate::tracking::conflicts::column_rules::{self, KeyCheck};
 use crate::tracking::conflicts::rules::{self, PENDING};
 use crate::tracking::table;
 use crate::worker::child::{self, Child};
 use crate::worker::chore::chore;
 use crate::worker::event_loop;
+use crate::worker::schedule::{Chore, Pass};
 use crate::worker::transaction::{TransactionError, transaction};
 use core::ffi::c_int;
 use gundb_core::Clock;

@@ -1,12 +1,12 @@
 //! Schedule for the [self-check](crate::self_check).
 
-use crate::worker::schedule::{Chore, Pass};
-use crate::state::shared::DatabaseSlot;
 use crate::error::Result;
 use crate::self_check::results;
 use crate::self_check::walk::{LISTED_MAX, Progress, Walk};
 use crate::settings;
+use crate::state::shared::DatabaseSlot;
 use crate::worker::chore::chore;
+use crate::worker::schedule::{Chore, Pass};
 use gundb_core::self_check::{FIRST_LOOK_MS, LOOK_EVERY_MS, REST};
 use pgrx::pg_sys::Oid;
 use std::time::{Duration, Instant};
@@ -56,6 +56,6 @@ impl Chore for SelfCheck {
     }
 
     fn rest(&self) -> u32 {
- REST
- }
+        REST
+    }
 }

@@ -3,8 +3,6 @@
 //!
 //! Must hold: each table has its own transaction, and its failure is reported and stops nothing else.
 
-use crate::worker::schedule::{Chore, Pass};
-use crate::state::shared::DatabaseSlot;
 use crate::catalog::{self, SchemaNote, SchemaProgress, SchemaStage};
 use crate::error::{Result, state};
 use crate::log::heads;
@@ -12,6 +10,7 @@ use crate::log::place::{Standing, standing};
 use crate::pg::attempt::{LockTimeout, if_possible};
 use crate::pg::scan::Visibility;
 use crate::pg::subtransaction;
+use crate::state::shared::DatabaseSlot;
 use crate::tracking::declare::concerned_tables::Concerned;
 use crate::tracking::declare::options::{declare, follow};
 use crate::tracking::declare::upkeep::{self, Left, Rewrite};
@@ -20,6 +19,7 @@ use crate::tracking::scopes::gain::switch;
 use crate::tracking::table::Tracked;
 use crate::tracking::{merge, table};
 use crate::worker::chore::{chore, log_failure};
+use crate::worker::schedule::{Chore, Pass};
 use crate::worker::transaction::transaction;
 use gundb_core::stream_name::SYSTEM_STREAM;
 use gundb_core::tracked::options::TableOptions;

@@ -2,8 +2,6 @@
 //!
 //! Must hold: no step runs before the extension's version has its tables.
 
-use crate::worker::schedule::{Chore, Pass};
-use crate::state::shared::DatabaseSlot;
 use crate::catalog;
 use crate::error::{Error, Failure, Result, state};
 use crate::pg::boundary;
@@ -12,7 +10,9 @@ use crate::settings;
 use crate::site::Site;
 use crate::state::deferred::DeferredWork;
 use crate::state::shared;
+use crate::state::shared::DatabaseSlot;
 use crate::worker::chore::chore;
+use crate::worker::schedule::{Chore, Pass};
 use gundb_core::StreamId;
 use gundb_site::cutting::{Cutter, Cutting};
 use gundb_site::{Duty, Host, Outcome, Pace, Step};

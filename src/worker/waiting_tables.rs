@@ -2,12 +2,12 @@
 //!
 //! Must hold: each table has its own transaction, and the worker turns to its other duties between rounds.
 
-use crate::worker::schedule::{Chore, Pass};
-use crate::state::shared::DatabaseSlot;
 use crate::catalog;
 use crate::error::Result;
+use crate::state::shared::DatabaseSlot;
 use crate::tracking::declare::schema::waiting::{Refusals, in_order, try_to_track};
 use crate::worker::chore::chore;
+use crate::worker::schedule::{Chore, Pass};
 use pgrx::pg_sys::Oid;
 use std::time::{Duration, Instant};
 

@@ -28,8 +28,8 @@ use gundb_core::json::Object;
 use gundb_core::tracked::holdover::{ChildFacts, Fate, Holdover, Reference, ScopedRows, child_fate};
 use gundb_core::tracked::old_stream::{Parent, parent_of};
 use gundb_core::tracked::{AUTHOR, Action, BECAME, Change, LATE, SEEN, WAS, Write};
-use gundb_core::{Clock, Dot, Json, StreamId};
 use gundb_core::view_warnings::ignored::Ignored;
+use gundb_core::{Clock, Dot, Json, StreamId};
 use pgrx::PgMemoryContexts;
 use std::collections::{BTreeMap, BTreeSet};
 
