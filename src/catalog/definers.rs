@@ -1,8 +1,8 @@
 //! Definers: the other sites whose definitions count here. Statements that must filter by them take their condition
 //! from here; [`gundb_core::definitions`] says for which types that matters.
 
-use crate::catalog::forgotten::read;
-use crate::catalog::private::{ask, change};
+use crate::catalog::Feature;
+use crate::catalog::query::Query;
 use crate::error::Result;
 use crate::pg::spi::{Mode, arg};
 use crate::state::deferred::DeferredWork;
@@ -10,7 +10,8 @@ use crate::state::{shared, transaction};
 use gundb_core::SiteId;
 use pgrx::pg_sys;
 use std::collections::BTreeSet;
-use uuid::Uuid;
+
+const READ: Query = Query::owner(Mode::Read).needs(Feature::Forgetting);
 
 /// Returns the condition that an expression is a definer.
 pub(super) fn names_definer(site: &str) -> String {
@@ -24,26 +25,23 @@ pub(super) fn names_trusted(site: &str) -> String {
 
 /// Returns the other sites whose definitions count here.
 pub fn definers() -> Result<BTreeSet<SiteId>> {
-    ask(|spi| {
-        let rows = spi.run("SELECT site FROM gundb.definer", &[], Mode::Read, 0)?;
-        Ok(rows.iter().filter_map(|row| row.uuid(1)).map(|site| SiteId(Uuid::from_bytes(site))).collect())
-    })
+    Query::owner(Mode::Read).as_of_now().collect("SELECT site FROM gundb.definer", &[], |row| row.site(1))
 }
 
 /// Returns true if the definitions of another site count here.
 pub fn is_definer(site: &SiteId) -> Result<bool> {
-    Ok(!read("SELECT FROM gundb.definer WHERE site = $1", &[arg::uuid(site.0.as_bytes())], |_| Some(()))?.is_empty())
+    READ.exists("SELECT FROM gundb.definer WHERE site = $1", &[arg::site(*site)])
 }
 
 /// Returns true if this site has, or had, peers, or has imported definitions.
 pub fn knows_other_sites() -> Result<bool> {
-    Ok(!read("SELECT FROM gundb.peering UNION ALL SELECT FROM gundb.definer LIMIT 1", &[], |_| Some(()))?.is_empty())
+    READ.exists("SELECT FROM gundb.peering UNION ALL SELECT FROM gundb.definer LIMIT 1", &[])
 }
 
 /// Makes sites trusted definers, whose definitions count here.
 pub fn add_definers(sites: &[SiteId]) -> Result<()> {
     let sites = super::argument::uuids(sites.iter().map(|site| site.0.as_bytes()));
-    let added = change(
+    let added = Query::owner(Mode::Write).count(
         "INSERT INTO gundb.definer (site) SELECT DISTINCT site FROM unnest($1) AS new (site)
           WHERE NOT EXISTS (SELECT FROM gundb.definer d WHERE d.site = new.site)
          ON CONFLICT DO NOTHING",

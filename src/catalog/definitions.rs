@@ -148,7 +148,7 @@ fn newest(stream: &str) -> Result<(bool, HashMap<String, Definition>)> {
     // Only definitions of trusted sites count. This site's id comes from shared memory, because reading gundb.own_run
     // while others write to it fails at SERIALIZABLE.
     let own = crate::catalog::site_if_any()?.unwrap_or(SiteId(uuid::Uuid::nil()));
-    let counts = if super::has_peers()? {
+    let counts = if super::Feature::Peers.is_installed() {
         format!("AND (d.site = $2 OR {})", super::names_definer("d.site"))
     } else {
         "AND $2 IS NOT NULL".to_owned()
@@ -221,8 +221,7 @@ pub fn site_names(only: Option<&SiteId>) -> Result<Vec<SiteName>> {
     if system_table()?.is_none() {
         return Ok(Vec::new());
     }
-    let is_definer =
-        if super::own_table("definer")?.is_some() { super::names_definer("d.site") } else { "true".to_owned() };
+    let is_definer = if Feature::Peers.is_installed() { super::names_definer("d.site") } else { "true".to_owned() };
     let which = if only.is_some() { "d.key = $1" } else { "$1 IS NULL" };
     let statement = format!(
         "SELECT d.site, d.key, d.data::text, {is_definer},

@@ -15,6 +15,12 @@ pub enum Feature {
     Views,
     /// Applying the events of other sites.
     Deliveries,
+    /// Peers and definers.
+    Peers,
+    /// The record of the upcasts that a view was built with. Without it, views use no upcasts.
+    ViewUpcasts,
+    /// Orders to forget. Without them, an order is stored like any other event.
+    Forgetting,
     /// The table of the system stream. No version installs it; the first definition creates it.
     Definitions,
     /// The record of the place where the database runs.
@@ -87,7 +93,7 @@ pub enum Feature {
     EpochBaselines,
     /// The stamp from which a contested key may have conflicts.
     ContestedSince,
-    /// The clock of the events that a late row lacks.
+    /// The clock of the events that a delayed row lacks.
     DelayedRowLacks,
     /// Tables that gain scopes.
     OldStreams,
@@ -101,6 +107,9 @@ impl Feature {
         match self {
             Feature::Views => has_table(c"view_definition"),
             Feature::Deliveries => has_table(c"view_late"),
+            Feature::Peers => has_table(c"peer_state"),
+            Feature::ViewUpcasts => has_table(c"view_upcast"),
+            Feature::Forgetting => has_table(c"forget_searched"),
             Feature::Definitions => has_table(c"definition"),
             Feature::Place => has_table(c"place"),
             Feature::DismissedRuns => has_table(c"dismissed"),

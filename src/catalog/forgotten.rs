@@ -1,11 +1,13 @@
 //! The tables of orders to forget. Queries use the active snapshot. An extension before 0.3.3 has no orders.
 
+use crate::catalog::Feature;
 use crate::catalog::argument::{dots, int8s, texts, uuids};
-use crate::catalog::{StreamTable, extension, own_table, table_label};
+use crate::catalog::query::Query;
+use crate::catalog::{StreamTable, extension, table_label};
 use crate::error::{Result, internal};
 use crate::pg::attempt::AttemptError;
 use crate::pg::datum::{to_stored, varlena};
-use crate::pg::spi::{self, Arg, Mode, Row, Spi, arg, as_owner, as_table_owner};
+use crate::pg::spi::{self, Arg, Mode, Row, Spi, arg, as_table_owner};
 use gundb_core::forget::Record;
 use gundb_core::log::NewEvent;
 use gundb_core::record::{decode_event, encode_event};
@@ -14,56 +16,55 @@ use pgrx::pg_sys::{self, Datum};
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
-/// Returns false for an extension before 0.3.3, which stores orders like other events.
-pub fn forgets() -> Result<bool> {
-    Ok(own_table("forget_searched")?.is_some())
-}
+const READ: Query = Query::owner(Mode::Read).needs(Feature::Forgetting);
+const LATEST: Query = Query::owner(Mode::Latest).needs(Feature::Forgetting);
 
 /// Returns true if a stream has orders.
 pub fn has_orders(stream: StreamId) -> Result<bool> {
-    Ok(!read("SELECT FROM gundb.forget_order WHERE stream = $1 LIMIT 1", &[stream_arg(stream)], |_| Some(()))?
-        .is_empty())
+    READ.exists("SELECT FROM gundb.forget_order WHERE stream = $1 LIMIT 1", &[arg::stream(stream)])
 }
 
 /// Returns the records of all orders, or of those of a stream with these ids.
 pub fn order_records(only: Option<(StreamId, &BTreeSet<Uuid>)>) -> Result<Vec<Record>> {
     let (condition, args) = match only {
-        Some((stream, ids)) => ("WHERE stream = $1 AND id = ANY ($2)", vec![stream_arg(stream), ids_arg(ids)]),
+        Some((stream, ids)) => ("WHERE stream = $1 AND id = ANY ($2)", vec![arg::stream(stream), ids_arg(ids)]),
         None => ("", Vec::new()),
     };
-    let texts = read(&format!("SELECT record::text FROM gundb.forget_order {condition}"), &args, |row| row.text(1))?;
+    let texts =
+        READ.rows(&format!("SELECT record::text FROM gundb.forget_order {condition}"), &args, |row| row.text(1))?;
     texts.iter().map(|text| serde_json::from_str(text).map_err(damaged)).collect()
 }
 
 pub fn put_order_record(record: &Record) -> Result<()> {
     let (id, site) = (arg::uuid(record.id.as_bytes()), arg::uuid(record.dot.site.0.as_bytes()));
-    let args = [stream_arg(record.dot.stream), id, site, arg::text(&serde_json::to_string(record).map_err(damaged)?)];
+    let args = [arg::stream(record.dot.stream), id, site, arg::text(&serde_json::to_string(record).map_err(damaged)?)];
     let statement = "INSERT INTO gundb.forget_order VALUES ($1, $2, $3, $4::jsonb)
                      ON CONFLICT (stream, id, site) DO UPDATE SET record = excluded.record";
-    write(statement, &args)
+    LATEST.run(statement, &args)
 }
 
 /// Returns the ids that these orders name.
 pub fn ids_named_by(stream: StreamId, orders: &BTreeSet<Uuid>) -> Result<Vec<Uuid>> {
     let statement = "SELECT id FROM gundb.forget_name WHERE stream = $1 AND \"order\" = ANY ($2)";
-    read(statement, &[stream_arg(stream), ids_arg(orders)], |row| uuid(row, 1))
+    READ.rows(statement, &[arg::stream(stream), ids_arg(orders)], |row| row.id(1))
 }
 
 /// Returns each pair of one of these ids and an order that names it.
 pub fn forgotten_names(stream: StreamId, ids: &BTreeSet<Uuid>) -> Result<Vec<(Uuid, Uuid)>> {
     let statement = "SELECT id, \"order\" FROM gundb.forget_name WHERE stream = $1 AND id = ANY ($2)";
-    read(statement, &[stream_arg(stream), ids_arg(ids)], |row| uuid(row, 1).zip(uuid(row, 2)))
+    READ.rows(statement, &[arg::stream(stream), ids_arg(ids)], |row| row.id(1).zip(row.id(2)))
 }
 
 pub fn add_forgotten_names(stream: StreamId, order: Uuid, ids: &BTreeSet<Uuid>) -> Result<()> {
-    let args = [stream_arg(stream), arg::uuid(order.as_bytes()), ids_arg(ids)];
-    write("INSERT INTO gundb.forget_name SELECT unnest($3), $1, $2", &args)
+    let args = [arg::stream(stream), arg::uuid(order.as_bytes()), ids_arg(ids)];
+    LATEST.run("INSERT INTO gundb.forget_name SELECT unnest($3), $1, $2", &args)
 }
 
 /// Returns the originals that are set aside for these dots.
 pub fn originals(dots: &[Dot]) -> Result<Vec<Event>> {
     let statement = "SELECT dot, event FROM gundb.forget_original WHERE dot = ANY ($1)";
-    let rows = read(statement, &[byteas(dots.iter().map(|dot| dot.to_bytes()))], |row| row.bytes(1).zip(row.bytes(2)))?;
+    let rows =
+        READ.rows(statement, &[byteas(dots.iter().map(|dot| dot.to_bytes()))], |row| row.bytes(1).zip(row.bytes(2)))?;
     rows.iter()
         .map(|(dot, event)| decode_event(Dot::from_bytes(dot).map_err(damaged)?, event).map_err(damaged))
         .collect()
@@ -72,28 +73,27 @@ pub fn originals(dots: &[Dot]) -> Result<Vec<Event>> {
 pub fn set_aside(events: &[&Event]) -> Result<()> {
     let dots = byteas(events.iter().map(|event| event.dot.to_bytes()));
     let args = [dots, byteas(events.iter().map(|event| encode_event(event)))];
-    write("INSERT INTO gundb.forget_original SELECT * FROM unnest($1, $2)", &args)
+    LATEST.run("INSERT INTO gundb.forget_original SELECT * FROM unnest($1, $2)", &args)
 }
 
 /// Deletes originals, and the evidence of refused transactions that have another version of their events.
 pub fn discard_originals(all: &[Dot]) -> Result<()> {
-    write("UPDATE gundb.refused SET transaction = '{}' WHERE dot = ANY ($1)", &[dots(all.iter())?])?;
-    write("DELETE FROM gundb.forget_original WHERE dot = ANY ($1)", &[byteas(all.iter().map(|dot| dot.to_bytes()))])
+    LATEST.run("UPDATE gundb.refused SET transaction = '{}' WHERE dot = ANY ($1)", &[dots(all.iter())?])?;
+    LATEST
+        .run("DELETE FROM gundb.forget_original WHERE dot = ANY ($1)", &[byteas(all.iter().map(|dot| dot.to_bytes()))])
 }
 
 /// Deletes all that is known of the orders of one stream, or of every stream.
 pub fn delete_orders(stream: Option<StreamId>) -> Result<()> {
-    let args = [stream.map_or(arg::of(pg_sys::UUIDOID, None), stream_arg)];
+    let args = [stream.map_or(arg::of(pg_sys::UUIDOID, None), arg::stream)];
     for table in ["forget_order", "forget_name", "forget_due", "forget_searched"] {
-        write(&format!("DELETE FROM gundb.{table} WHERE $1 IS NULL OR stream = $1"), &args)?;
+        LATEST.run(&format!("DELETE FROM gundb.{table} WHERE $1 IS NULL OR stream = $1"), &args)?;
     }
-    for table in ["forget_original", "forget_reference"] {
-        if own_table(table)?.is_some() {
-            write(
-                &format!("DELETE FROM gundb.{table} WHERE $1 IS NULL OR substr(dot, 17, 16) = uuid_send($1)"),
-                &args,
-            )?;
-        }
+    for (table, feature) in [("forget_original", Feature::Forgetting), ("forget_reference", Feature::NotedReferences)] {
+        LATEST.needs(feature).run(
+            &format!("DELETE FROM gundb.{table} WHERE $1 IS NULL OR substr(dot, 17, 16) = uuid_send($1)"),
+            &args,
+        )?;
     }
     Ok(())
 }
@@ -140,7 +140,7 @@ pub fn append_events(spi: &Spi, label: &str, events: &[NewEvent]) -> Result<usiz
 pub fn last_of_key(stream: &StreamTable, key: &str, count: usize) -> Result<Vec<Dot>> {
     let label = table_label(stream.table)?;
     let statement = format!("SELECT site, lane, seq FROM ONLY {label} WHERE key = $1 ORDER BY hlc DESC LIMIT {count}");
-    let dot = |row: Row| Dot::new(SiteId(uuid(row, 1)?), stream.stream, row.lane(2)?, row.int8(3)? as u64);
+    let dot = |row: Row| Dot::new(SiteId(row.id(1)?), stream.stream, row.lane(2)?, row.int8(3)? as u64);
     let query = |spi: &Spi| Ok(spi.run(&statement, &[arg::text(key)], Mode::Read, 0)?.iter().filter_map(dot).collect());
     as_table_owner(stream.table, || spi::connect(query))
 }
@@ -159,7 +159,7 @@ pub fn insert_due(stream: StreamId, all: &[DueEvent], why: Option<&AttemptError>
     let flags =
         |of: fn(&DueEvent) -> Option<bool>| arg::array(pg_sys::BOOLOID, all.iter().map(|due| of(due).map(Datum::from)));
     let args = [
-        stream_arg(stream),
+        arg::stream(stream),
         arg::text_or_null(why.map(|why| why.reason.as_str())),
         arg::text_or_null(why.map(|why| why.sqlstate.as_str())),
         dots(all.iter().map(|due| &due.dot))?,
@@ -171,7 +171,7 @@ pub fn insert_due(stream: StreamId, all: &[DueEvent], why: Option<&AttemptError>
         INSERT INTO gundb.forget_due AS d (stream, reason, sqlstate, dot, id, is_order, is_trusted)
         SELECT $1, $2, $3, * FROM unnest($4, $5, $6, $7)
             ON CONFLICT (dot) DO UPDATE SET reason = $2, sqlstate = $3, tries = d.tries + 1 WHERE $3 IS NOT NULL";
-    if all.is_empty() { Ok(()) } else { write(statement, &args) }
+    if all.is_empty() { Ok(()) } else { LATEST.run(statement, &args) }
 }
 
 /// Returns the events of a stream that are due: the new ones, or also those that were tried in vain.
@@ -181,25 +181,25 @@ pub fn due_events(stream: StreamId, tries_again: bool) -> Result<Vec<DueEvent>> 
         "SELECT dot, id, is_order, coalesce(is_trusted, {is_of_definer})
            FROM gundb.forget_due WHERE stream = $1 AND sqlstate IS DISTINCT FROM 'GD007' AND ($2 OR reason IS NULL)"
     );
-    read(&statement, &[stream_arg(stream), arg::bool(tries_again)], |row| {
-        Some(DueEvent { dot: row.dot(1)?, id: uuid(row, 2)?, is_order: row.bool(3)?, is_trusted: row.bool(4) })
+    READ.rows(&statement, &[arg::stream(stream), arg::bool(tries_again)], |row| {
+        Some(DueEvent { dot: row.dot(1)?, id: row.id(2)?, is_order: row.bool(3)?, is_trusted: row.bool(4) })
     })
 }
 
 /// Returns true if events of a stream are not hidden yet, or are shortened without an order.
 pub fn has_due_events(stream: StreamId) -> Result<bool> {
-    Ok(!read("SELECT FROM gundb.forget_due WHERE stream = $1 LIMIT 1", &[stream_arg(stream)], |_| Some(()))?.is_empty())
+    READ.exists("SELECT FROM gundb.forget_due WHERE stream = $1 LIMIT 1", &[arg::stream(stream)])
 }
 
 /// Returns the streams that have events that are due.
 pub fn streams_with_due_events() -> Result<Vec<StreamId>> {
     let statement = "SELECT DISTINCT stream FROM gundb.forget_due WHERE sqlstate IS DISTINCT FROM 'GD007'";
-    read(statement, &[], |row| uuid(row, 1).map(StreamId))
+    READ.rows(statement, &[], |row| row.stream(1))
 }
 
 /// Returns those of these dots whose events are shortened without an order.
 pub fn unexplained_among<'a>(all: impl Iterator<Item = &'a Dot>) -> Result<Vec<Dot>> {
-    read("SELECT dot FROM gundb.forget_due WHERE dot = ANY ($1) AND sqlstate = 'GD007'", &[dots(all)?], |row| {
+    READ.rows("SELECT dot FROM gundb.forget_due WHERE dot = ANY ($1) AND sqlstate = 'GD007'", &[dots(all)?], |row| {
         row.dot(1)
     })
 }
@@ -207,11 +207,11 @@ pub fn unexplained_among<'a>(all: impl Iterator<Item = &'a Dot>) -> Result<Vec<D
 /// Takes the events with these ids off the list, unless they are orders.
 pub fn delete_due_ids(stream: StreamId, ids: &BTreeSet<Uuid>) -> Result<()> {
     let statement = "DELETE FROM gundb.forget_due WHERE stream = $1 AND id = ANY ($2) AND NOT is_order";
-    write(statement, &[stream_arg(stream), ids_arg(ids)])
+    LATEST.run(statement, &[arg::stream(stream), ids_arg(ids)])
 }
 
 pub fn delete_due(all: &[Dot]) -> Result<()> {
-    write("DELETE FROM gundb.forget_due WHERE dot = ANY ($1)", &[dots(all.iter())?])
+    LATEST.run("DELETE FROM gundb.forget_due WHERE dot = ANY ($1)", &[dots(all.iter())?])
 }
 
 /// Returns the ids of the open orders whose shortened events a table or view has not taken.
@@ -228,22 +228,22 @@ pub fn pending_orders(stream: StreamId) -> Result<Vec<Uuid>> {
          WHERE o.stream = $1 AND o.record->>'progress' <> 'destroyed'
            AND (o.record->>'dot' IN (SELECT dot::text FROM gundb.view_late WHERE again)
                 OR o.record->>'key' IN (SELECT key FROM gundb.table_late WHERE gundb.stream_of(dot) = $1))";
-    read(statement, &[stream_arg(stream)], |row| uuid(row, 1))
+    READ.rows(statement, &[arg::stream(stream)], |row| row.id(1))
 }
 
 /// Returns the streams that were searched for orders.
 pub fn searched_streams() -> Result<BTreeSet<StreamId>> {
-    Ok(BTreeSet::from_iter(read("SELECT stream FROM gundb.forget_searched", &[], |row| uuid(row, 1).map(StreamId))?))
+    Ok(BTreeSet::from_iter(READ.rows("SELECT stream FROM gundb.forget_searched", &[], |row| row.stream(1))?))
 }
 
 pub fn mark_searched(stream: StreamId) -> Result<()> {
-    write("INSERT INTO gundb.forget_searched VALUES ($1) ON CONFLICT DO NOTHING", &[stream_arg(stream)])
+    LATEST.run("INSERT INTO gundb.forget_searched VALUES ($1) ON CONFLICT DO NOTHING", &[arg::stream(stream)])
 }
 
 /// Deletes the states of those of these locked keys that have no events.
 pub fn delete_empty_states(view: i32, keys: &[Vec<u8>]) -> Result<()> {
     let args = [arg::of(pg_sys::INT4OID, Some(view.into())), byteas(keys.iter())];
-    write("DELETE FROM gundb.view_state WHERE view = $1 AND key = ANY ($2) AND state = ''", &args)
+    LATEST.run("DELETE FROM gundb.view_state WHERE view = $1 AND key = ANY ($2) AND state = ''", &args)
 }
 
 /// Returns the start, in milliseconds since 1970, and the process of the oldest other transaction that has written.
@@ -251,13 +251,13 @@ pub fn oldest_writer() -> Result<Option<(u64, i32)>> {
     let statement = "
         SELECT (date_part('epoch', coalesce(xact_start, backend_start)) * 1000)::bigint, pid FROM pg_stat_activity
          WHERE datname = current_database() AND backend_xid IS NOT NULL AND pid <> pg_backend_pid() ORDER BY 1 LIMIT 1";
-    Ok(read(statement, &[], |row| Some((row.int8(1)? as u64, row.int4(2)?)))?.pop())
+    Ok(READ.filter_map(statement, &[], |row| Some((row.int8(1)? as u64, row.int4(2)?)))?.pop())
 }
 
 /// Returns each consumer with the furthest position that it has had.
 pub fn consumer_positions() -> Result<Vec<(String, Clock)>> {
     let statement = "SELECT name, position FROM gundb.consumer_state ORDER BY name";
-    let rows = read(statement, &[], |row| Some((row.text(1)?, row.clock(2))))?;
+    let rows = READ.rows(statement, &[], |row| Some((row.text(1)?, row.clock(2))))?;
     rows.into_iter()
         .map(|(name, position)| {
             let furthest = position?.unwrap_or_default().join(&super::furthest_position(&name)?);
@@ -269,25 +269,8 @@ pub fn consumer_positions() -> Result<Vec<(String, Clock)>> {
 /// Returns the sites of the direct peers, with their software.
 pub fn peer_software() -> Result<BTreeMap<SiteId, String>> {
     let statement = "SELECT site, coalesce(software, '') FROM gundb.peer_states() ORDER BY last_contact NULLS FIRST";
-    Ok(BTreeMap::from_iter(read(statement, &[], |row| uuid(row, 1).map(SiteId).zip(row.text(2)))?))
-}
-
-pub(super) fn read<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
-    if !forgets()? {
-        return Ok(Vec::new());
-    }
-    as_owner(|| spi::connect(|spi| Ok(spi.run(statement, args, Mode::Read, 0)?.iter().filter_map(of_row).collect())))
-}
-
-fn write(statement: &str, args: &[Arg]) -> Result<()> {
-    if !forgets()? {
-        return Ok(());
-    }
-    as_owner(|| spi::connect(|spi| spi.run(statement, args, Mode::Latest, 0).map(drop)))
-}
-
-fn stream_arg(stream: StreamId) -> Arg {
-    arg::uuid(stream.0.as_bytes())
+    // A peer that has never answered has no site.
+    Ok(BTreeMap::from_iter(READ.filter_map(statement, &[], |row| row.site(1).zip(row.text(2)))?))
 }
 
 fn ids_arg(ids: &BTreeSet<Uuid>) -> Arg {
@@ -296,10 +279,6 @@ fn ids_arg(ids: &BTreeSet<Uuid>) -> Arg {
 
 pub(super) fn byteas(all: impl Iterator<Item = impl AsRef<[u8]>>) -> Arg {
     arg::array(pg_sys::BYTEAOID, all.map(|bytes| Some(varlena(bytes.as_ref()))))
-}
-
-fn uuid(row: Row, column: usize) -> Option<Uuid> {
-    row.uuid(column).map(Uuid::from_bytes)
 }
 
 pub(super) fn damaged(why: impl std::fmt::Display) -> crate::error::Failure {

@@ -42,7 +42,6 @@ mod peer_clocks;
 mod peer_states;
 mod peers;
 mod place;
-mod private;
 mod query;
 mod read_access;
 mod reducers;

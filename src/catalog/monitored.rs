@@ -104,7 +104,7 @@ pub fn pending() -> Result<impl Iterator<Item = &'static Monitored>> {
         .chain([staged])
         .chain(Feature::ViewNotes.is_installed().then_some(&FAILED_ROWS))
         .chain(Feature::SharedTables.is_installed().then_some(&DELAYED_ROWS))
-        .chain(super::forgets()?.then_some(&FORGET_DUE)))
+        .chain(super::Feature::Forgetting.is_installed().then_some(&FORGET_DUE)))
 }
 
 /// Columns of those queries. The id is NULL for events that are stored in their streams.

@@ -1,14 +1,18 @@
 //! Peers: configuration of those that this site connects to, and grants for those that connect to it.
 
 use crate::catalog::argument::text_array_arg;
-use crate::catalog::private::{ask, change};
+use crate::catalog::query::Query;
+
 use crate::catalog::tables::quote_identifier;
 use crate::catalog::{Feature, peer_states};
 use crate::error::{Error, Result, internal, state};
-use crate::pg::spi::{self, Mode, Row, arg, as_owner};
+use crate::pg::spi::{self, Mode, Row, arg};
 use gundb_core::sync::filter::Filter;
 use gundb_replication::ConfiguredLink;
 use pgrx::pg_sys::{self, Oid};
+
+const NOW: Query = Query::owner(Mode::Read).as_of_now();
+const WRITE: Query = Query::owner(Mode::Write);
 
 /// A peer that this site connects to.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -30,31 +34,25 @@ pub use gundb_trust::rights::Rights as Grant;
 const PEER: &str =
     "SELECT name, url, push, pull, accept = 'any', options::text, paused_since IS NOT NULL FROM gundb.peer";
 
-fn peer(row: Row) -> Result<Peer> {
-    let damaged = || internal("gundb.peer holds a damaged row");
-    Ok(Peer {
-        name: row.text(1).ok_or_else(damaged)?,
-        url: row.text(2).ok_or_else(damaged)?,
-        push: row.text_array(3).ok_or_else(damaged)?,
-        pull: row.text_array(4).ok_or_else(damaged)?,
-        accepts_any: row.bool(5).ok_or_else(damaged)?,
-        options: row.text(6).ok_or_else(damaged)?,
-        is_paused: row.bool(7).ok_or_else(damaged)?,
+fn peer(row: Row) -> Option<Peer> {
+    Some(Peer {
+        name: row.text(1)?,
+        url: row.text(2)?,
+        push: row.text_array(3)?,
+        pull: row.text_array(4)?,
+        accepts_any: row.bool(5)?,
+        options: row.text(6)?,
+        is_paused: row.bool(7)?,
     })
 }
 
-fn grant(row: Row, first: usize) -> Result<Grant> {
-    let damaged = || internal("gundb.peer_grant holds a damaged row");
-    Ok(Grant {
-        push: row.text_array(first).ok_or_else(damaged)?,
-        pull: row.text_array(first + 1).ok_or_else(damaged)?,
-        accepts_any: row.bool(first + 2).ok_or_else(damaged)?,
-    })
+fn grant(row: Row, first: usize) -> Option<Grant> {
+    Some(Grant { push: row.text_array(first)?, pull: row.text_array(first + 1)?, accepts_any: row.bool(first + 2)? })
 }
 
 /// Returns the peers that this site connects to, by name, as of now.
 pub fn peers() -> Result<Vec<Peer>> {
-    ask(|spi| spi.run(&format!("{PEER} ORDER BY name"), &[], Mode::Read, 0)?.iter().map(peer).collect())
+    NOW.rows(&format!("{PEER} ORDER BY name"), &[], peer)
 }
 
 /// Returns the peers with their filters.
@@ -71,15 +69,12 @@ pub fn configured_links() -> Result<Vec<ConfiguredLink>> {
 
 /// Returns a peer that this site connects to.
 pub fn find_peer(name: &str) -> Result<Option<Peer>> {
-    ask(|spi| {
-        let rows = spi.run(&format!("{PEER} WHERE name = $1"), &[arg::text(name)], Mode::Read, 1)?;
-        rows.first().map(peer).transpose()
-    })
+    NOW.first(&format!("{PEER} WHERE name = $1"), &[arg::text(name)], peer)
 }
 
 /// Stores a new peer. Returns false if one of this name exists.
 pub fn insert_peer(peer: &Peer) -> Result<bool> {
-    let inserted = change(
+    let inserted = WRITE.count(
         "INSERT INTO gundb.peer (name, url, push, pull, accept, options) VALUES ($1, $2, $3, $4, $5, $6::jsonb)
          ON CONFLICT DO NOTHING",
         &arguments(peer),
@@ -89,11 +84,10 @@ pub fn insert_peer(peer: &Peer) -> Result<bool> {
 
 /// Updates the configuration of a peer.
 pub fn update_peer(peer: &Peer) -> Result<()> {
-    change(
+    WRITE.run(
         "UPDATE gundb.peer SET url = $2, push = $3, pull = $4, accept = $5, options = $6::jsonb WHERE name = $1",
         &arguments(peer),
     )
-    .map(drop)
 }
 
 fn arguments(peer: &Peer) -> [spi::Arg; 6] {
@@ -110,67 +104,50 @@ fn arguments(peer: &Peer) -> [spi::Arg; 6] {
 /// Deletes a peer with its password, status and buffered bundles.
 pub fn delete_peer(name: &str) -> Result<()> {
     super::set_peer_secret(name, None)?;
-    change("DELETE FROM gundb.peer WHERE name = $1", &[arg::text(name)])?;
-    change("DELETE FROM gundb.inbox WHERE peer = $1", &[arg::text(name)])?;
+    WRITE.run("DELETE FROM gundb.peer WHERE name = $1", &[arg::text(name)])?;
+    WRITE.run("DELETE FROM gundb.inbox WHERE peer = $1", &[arg::text(name)])?;
     if Feature::Transfers.is_installed() {
-        change("DELETE FROM gundb.transfer WHERE peer = $1", &[arg::text(name)])?;
+        WRITE.run("DELETE FROM gundb.transfer WHERE peer = $1", &[arg::text(name)])?;
     }
     peer_states::delete_states("s.name = $1 AND s.role = ''", &[arg::text(name)]).map(drop)
 }
 
 /// Pauses a peer, or resumes it if there is no reason.
 pub fn set_paused(name: &str, reason: Option<&str>) -> Result<()> {
-    change(
+    WRITE.run(
         "UPDATE gundb.peer SET paused_since = CASE WHEN $2 IS NULL THEN NULL ELSE coalesce(paused_since, pg_catalog.now()) END,
                                paused_reason = $2
           WHERE name = $1",
         &[arg::text(name), arg::text_or_null(reason)],
     )
-    .map(drop)
 }
 
 /// Records that this site has had peers, so copies of its events may exist elsewhere.
 pub fn begin_peering() -> Result<()> {
-    change("INSERT INTO gundb.peering SELECT WHERE NOT EXISTS (SELECT FROM gundb.peering)", &[]).map(drop)
+    WRITE.run("INSERT INTO gundb.peering SELECT WHERE NOT EXISTS (SELECT FROM gundb.peering)", &[])
 }
 
 /// Returns whether this site has ever had a peer.
 pub fn has_peered() -> Result<bool> {
-    if !has_peers()? {
-        return Ok(false);
-    }
-    ask(|spi| Ok(!spi.run("SELECT FROM gundb.peering LIMIT 1", &[], Mode::Read, 1)?.is_empty()))
-}
-
-/// Returns whether the installed version of the extension has peers.
-pub fn has_peers() -> Result<bool> {
-    spi::connect(|spi| {
-        let rows = spi.run("SELECT pg_catalog.to_regclass('gundb.peer_state') IS NOT NULL", &[], Mode::Read, 1)?;
-        Ok(rows.first().and_then(|row| row.bool(1)).unwrap_or(false))
-    })
+    NOW.needs(Feature::Peers).exists("SELECT FROM gundb.peering LIMIT 1", &[])
 }
 
 /// Returns the grant of a role; None if sites may not connect as this role.
 pub fn grant_of(role: Oid) -> Result<Option<Grant>> {
-    ask(|spi| {
-        let statement =
-            "SELECT push, pull, accept = 'any' FROM gundb.peer_grant WHERE role = pg_catalog.pg_get_userbyid($1)";
-        spi.run(statement, &[arg::oid(role)], Mode::Read, 1)?.first().map(|row| grant(row, 1)).transpose()
-    })
+    let statement =
+        "SELECT push, pull, accept = 'any' FROM gundb.peer_grant WHERE role = pg_catalog.pg_get_userbyid($1)";
+    NOW.first(statement, &[arg::oid(role)], |row| grant(row, 1))
 }
 
 /// Returns all grants, by role.
 pub fn grants() -> Result<Vec<(String, Grant)>> {
-    ask(|spi| {
-        let statement = "SELECT role::text, push, pull, accept = 'any' FROM gundb.peer_grant ORDER BY role";
-        let rows = spi.run(statement, &[], Mode::Read, 0)?;
-        rows.iter().map(|row| Ok((row.text(1).unwrap_or_default(), grant(row, 2)?))).collect()
-    })
+    let statement = "SELECT role::text, push, pull, accept = 'any' FROM gundb.peer_grant ORDER BY role";
+    NOW.rows(statement, &[], |row| row.text(1).zip(grant(row, 2)))
 }
 
 /// Allows sites to connect as a role, and resumes those that were paused.
 pub fn set_grant(role: &str, grant: &Grant) -> Result<()> {
-    change(
+    WRITE.run(
         "INSERT INTO gundb.peer_grant AS g (role, push, pull, accept) VALUES ($1::name, $2, $3, $4)
          ON CONFLICT (role) DO UPDATE SET push = excluded.push, pull = excluded.pull, accept = excluded.accept",
         &[
@@ -180,16 +157,12 @@ pub fn set_grant(role: &str, grant: &Grant) -> Result<()> {
             arg::text(if grant.accepts_any { "any" } else { "own" }),
         ],
     )?;
-    change(
+    WRITE.run(
         "UPDATE gundb.peer_state SET offences = 0, offended = false, paused_since = NULL, paused_reason = NULL WHERE role = $1",
         &[arg::text(role)],
     )?;
     // A privilege on the function makes PostgreSQL refuse to drop the role.
-    as_owner(|| {
-        spi::connect(|spi| {
-            spi.run_once(&format!("GRANT {SESSION} TO {}", quote_identifier(role)), Mode::Write).map(drop)
-        })
-    })
+    WRITE.run_once(&format!("GRANT {SESSION} TO {}", quote_identifier(role)))
 }
 
 /// Privilege that marks a role as in use. Everybody may call the session functions, which check the grant themselves.
@@ -205,18 +178,18 @@ pub fn delete_grant(role: &str) -> Result<bool> {
 pub fn end_grant(role: &str) -> Result<bool> {
     if find_role(role)?.is_some() {
         let statement = format!("REVOKE {SESSION} FROM {}", quote_identifier(role));
-        as_owner(|| spi::connect(|spi| spi.run_once(&statement, Mode::Write).map(drop)))?;
+        WRITE.run_once(&statement)?;
     }
-    Ok(change("DELETE FROM gundb.peer_grant WHERE role = $1::name", &[arg::text(role)])? > 0)
+    Ok(WRITE.count("DELETE FROM gundb.peer_grant WHERE role = $1::name", &[arg::text(role)])? > 0)
 }
 
 /// Returns the role of this name, if it exists.
 pub fn find_role(name: &str) -> Result<Option<Oid>> {
-    spi::connect(|spi| {
-        let rows =
-            spi.run("SELECT oid FROM pg_catalog.pg_roles WHERE rolname = $1", &[arg::text(name)], Mode::Read, 1)?;
-        Ok(rows.first().and_then(|row| row.oid(1)))
-    })
+    Query::caller(Mode::Read).value(
+        "SELECT oid FROM pg_catalog.pg_roles WHERE rolname = $1",
+        &[arg::text(name)],
+        Row::oid,
+    )
 }
 
 /// Returns the role of this name, or an error with a hint.
@@ -224,16 +197,15 @@ pub fn role_of(name: &str) -> Result<Oid> {
     if let Some(role) = find_role(name)? {
         return Ok(role);
     }
-    spi::connect(|spi| {
-        let rows = spi.run("SELECT rolname::text FROM pg_catalog.pg_roles ORDER BY 1", &[], Mode::Read, 0)?;
-        let names = rows.iter().filter_map(|row| row.text(1)).collect::<Vec<_>>();
-        let error = Error::new(state::UNDEFINED_OBJECT, format!("role \"{name}\" does not exist"));
-        Err(match gundb_core::suggest::similar(name, names.iter().map(String::as_str)) {
-            Some(similar) => error.hint(format!("Did you mean \"{similar}\"?")),
-            None => error.hint("Create it with CREATE ROLE ... LOGIN;"),
-        }
-        .into())
-    })
+    let names =
+        Query::caller(Mode::Read)
+            .rows("SELECT rolname::text FROM pg_catalog.pg_roles ORDER BY 1", &[], |row| row.text(1))?;
+    let error = Error::new(state::UNDEFINED_OBJECT, format!("role \"{name}\" does not exist"));
+    Err(match gundb_core::suggest::similar(name, names.iter().map(String::as_str)) {
+        Some(similar) => error.hint(format!("Did you mean \"{similar}\"?")),
+        None => error.hint("Create it with CREATE ROLE ... LOGIN;"),
+    }
+    .into())
 }
 
 /// Returns the name of a role.
@@ -251,28 +223,22 @@ pub fn role_name(role: Oid) -> Result<String> {
 /// Returns the excluded streams: those dropped or detached here, and those declared only by untrusted sites. A
 /// stream whose table has been restored is not among them, unless that is the empty one in the place of an old stream.
 pub fn left_streams() -> Result<Vec<String>> {
-    let old = if super::own_table("old_stream")?.is_some() {
-        "OR l.name IN (SELECT stream FROM gundb.old_stream)"
-    } else {
-        ""
-    };
+    let old =
+        if Feature::OldStreams.is_installed() { "OR l.name IN (SELECT stream FROM gundb.old_stream)" } else { "" };
     let statement = &format!(
         "SELECT l.name FROM gundb.left_stream l
           WHERE NOT EXISTS (SELECT FROM gundb.stream_table t WHERE t.name = l.name) {old} ORDER BY l.name"
     );
-    ask(|spi| {
-        let rows = spi.run(statement, &[], Mode::Read, 0)?;
-        Ok(rows.iter().filter_map(|row| row.text(1)).collect())
-    })
+    NOW.rows(statement, &[], |row| row.text(1))
 }
 
 /// Excludes a stream that was dropped or detached here.
 pub fn leave_stream(name: &str) -> Result<()> {
-    if !has_peers()? {
+    if !Feature::Peers.is_installed() {
         return Ok(());
     }
     let statement = "INSERT INTO gundb.left_stream (name) VALUES ($1) ON CONFLICT DO NOTHING";
-    change(statement, &[arg::text(name)]).map(drop)
+    WRITE.run(statement, &[arg::text(name)])
 }
 
 /// Maximum excluded streams of untrusted definers, since each adds a pattern to this site's hello.
@@ -303,7 +269,7 @@ pub fn exclude_streams_declared_by(site: &gundb_core::SiteId, names: &[String]) 
          ON CONFLICT DO NOTHING"
     );
     let max = arg::int8(STRANGE_STREAMS_MAX);
-    Ok(change(&statement, &[super::argument::text_array_arg(Some(names)), arg::uuid(site.0.as_bytes()), max])? > 0)
+    Ok(WRITE.count(&statement, &[super::argument::text_array_arg(Some(names)), arg::uuid(site.0.as_bytes()), max])? > 0)
 }
 
 /// Accepts excluded streams again that a trusted definer has declared since. Returns whether there were any.
@@ -319,14 +285,14 @@ pub fn take_declared_streams() -> Result<bool> {
             AND ({is_scope} OR EXISTS (SELECT FROM gundb.definition d WHERE d.type = 'StreamDeclared' AND d.key = l.name
                            AND {is_of_definer}))"
     );
-    Ok(change(statement, &[])? > 0)
+    Ok(WRITE.count(statement, &[])? > 0)
 }
 
 /// Accepts a stream again that has a table here now. Returns whether it was excluded.
 pub fn take_stream(name: &str) -> Result<bool> {
-    if !has_peers()? {
+    if !Feature::Peers.is_installed() {
         return Ok(false);
     }
-    change("DELETE FROM gundb.adoption WHERE name = $1", &[arg::text(name)])?;
-    Ok(change("DELETE FROM gundb.left_stream WHERE name = $1", &[arg::text(name)])? > 0)
+    WRITE.run("DELETE FROM gundb.adoption WHERE name = $1", &[arg::text(name)])?;
+    Ok(WRITE.count("DELETE FROM gundb.left_stream WHERE name = $1", &[arg::text(name)])? > 0)
 }

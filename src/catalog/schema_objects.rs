@@ -123,7 +123,7 @@ pub fn schema_objects() -> Result<Objects> {
     let _jit = GucGuard::new(c"jit", c"off");
     let read = || {
         // An object that is dropped meanwhile gives NULL.
- Query::caller(Mode::Latest).filter_map(&statement, &[], |row| {
+        Query::caller(Mode::Latest).filter_map(&statement, &[], |row| {
             let (flags, is_foreign) = (row.text(2)?, row.bool(5) == Some(true));
             Some((row.text(1)?, Fact { flags, text: row.text(3), role: row.text(4), is_optional: false, is_foreign }))
         })

@@ -3,11 +3,11 @@
 //! Unsafe: a lookup without a statement.
 
 use super::argument::{chains, dots};
-use super::private::{ask, change};
+use crate::catalog::query::Query;
 use crate::catalog::{Feature, lookup};
 use crate::error::Result;
 use crate::pg::datum;
-use crate::pg::spi::{self, Mode, arg};
+use crate::pg::spi::{Mode, arg};
 use gundb_core::{Chain, Dot, LaneKey, SiteId};
 use pgrx::pg_sys::{self, Datum};
 use std::collections::BTreeMap;
@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 /// Returns whether this database has had a run under a release without signatures.
 pub fn has_unsigned_runs() -> Result<bool> {
     let statement = "SELECT FROM gundb.own_run WHERE signs IS NULL LIMIT 1";
-    Ok(!Feature::Signatures.is_installed() || ask(|spi| Ok(!spi.run(statement, &[], Mode::Read, 1)?.is_empty()))?)
+    Ok(!Feature::Signatures.is_installed() || Query::owner(Mode::Read).as_of_now().exists(statement, &[])?)
 }
 
 /// Returns the proofs of a block of a lane, in the active snapshot.
@@ -46,12 +46,13 @@ pub fn put_proofs(blocks: &BTreeMap<(LaneKey, u64), Vec<u8>>) -> Result<()> {
         let [lane, block] = [lane.lane.to_bits(), *block].map(|number| arg::int8(number as i64));
         let arguments = [site, stream, lane, block, arg::of(pg_sys::BYTEAOID, Some(datum::varlena(proofs)))];
         let statement = if proofs.is_empty() { DELETE } else { UPSERT };
-        spi::as_owner(|| spi::connect(|spi| spi.run(statement, &arguments, Mode::Latest, 0).map(drop)))
+        Query::owner(Mode::Latest).run(statement, &arguments)
     })
 }
 
 /// Gives a refused event another reason.
 pub fn set_refusal_reason(dot: &Dot, chain: &Chain, reason: &str) -> Result<()> {
     let arguments = [dots([dot].into_iter())?, chains([chain].into_iter())?, arg::text(reason)];
-    change("UPDATE gundb.refused SET reason = $3 WHERE dot = ANY ($1) AND chain = ANY ($2)", &arguments).map(drop)
+    Query::owner(Mode::Write)
+        .run("UPDATE gundb.refused SET reason = $3 WHERE dot = ANY ($1) AND chain = ANY ($2)", &arguments)
 }

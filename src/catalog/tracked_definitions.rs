@@ -1,7 +1,7 @@
 //! Definitions that concern tracked tables: who tracks them and how, blocks of keys, and migrations that have run.
 
 use crate::catalog::definitions::define;
-use crate::catalog::{last_run, own_table, site_if_any, system_table, text_array_arg};
+use crate::catalog::{last_run, site_if_any, system_table, text_array_arg};
 use crate::error::{Result, internal};
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
 use crate::state::shared;
@@ -68,7 +68,7 @@ pub(super) fn stored_definitions(key: Option<&str>, kinds: &[&str], mode: Mode) 
         })
     };
     spi::with_latest_snapshot(|| {
-        if own_table("definition")?.is_none() || own_table("definer")?.is_none() {
+        if !super::Feature::Definitions.is_installed() || !super::Feature::Peers.is_installed() {
             return Ok(Vec::new());
         }
         let mut all: Vec<_> = as_owner(|| {

@@ -1,9 +1,10 @@
 //! Upcasts: their definitions, and the record of those that each view was built with.
 
 use crate::catalog::definitions::define;
-use crate::catalog::{own_table, text_array_arg};
+use crate::catalog::query::Query;
+use crate::catalog::{Feature, text_array_arg};
 use crate::error::Result;
-use crate::pg::spi::{self, Mode, arg, as_owner};
+use crate::pg::spi::{self, Mode, arg};
 use gundb_core::StreamId;
 use gundb_core::upcast::{DEFINITION_TYPES, UPCAST_DEFINED, Upcast, Upcasts};
 use pgrx::pg_sys::Oid;
@@ -28,26 +29,16 @@ pub const DEFINE_EVENT: &str = "gundb.define_event(text, text, jsonb, integer, r
 /// Returns whether the current user may call a function.
 pub fn may_call(function: &str) -> Result<bool> {
     let statement = "SELECT has_function_privilege($1, 'EXECUTE')";
-    spi::connect(|spi| {
-        Ok(spi.run(statement, &[arg::text(function)], Mode::Read, 1)?.first().and_then(|row| row.bool(1)) == Some(true))
-    })
-}
-
-/// Returns whether the installed version of the extension has `gundb.view_upcast`. Without it, views use no upcasts.
-pub fn has_view_upcasts() -> Result<bool> {
-    Ok(own_table("view_upcast")?.is_some())
+    Query::caller(Mode::Read).is_true(statement, &[arg::text(function)])
 }
 
 /// Records the upcasts of a view under its current number. An empty list deletes the record.
 pub(super) fn set_view_upcasts(relation: Oid, upcasts: &[String]) -> Result<()> {
-    if !has_view_upcasts()? {
-        return Ok(());
-    }
     let statement = if upcasts.is_empty() {
         "DELETE FROM gundb.view_upcast u USING gundb.view_definition d WHERE d.relation = $1 AND u.view = d.number"
     } else {
         "INSERT INTO gundb.view_upcast (view, upcasts) SELECT number, $2 FROM gundb.view_definition WHERE relation = $1"
     };
     let args = [arg::oid(relation), text_array_arg(Some(upcasts))];
-    as_owner(|| spi::connect(|spi| spi.run(statement, &args, Mode::Latest, 0).map(drop)))
+    Query::owner(Mode::Latest).needs(Feature::ViewUpcasts).run(statement, &args)
 }

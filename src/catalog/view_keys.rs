@@ -63,9 +63,8 @@ pub fn key_index(key: &Key, relation: Oid) -> Result<Option<Oid>> {
 /// cannot have, and returns the actions for `ALTER TABLE`.
 pub(super) fn change_key(old: &Key, new: &Key, relation: Oid) -> Result<Vec<String>> {
     let (label, index) = (table_label(relation)?, arg::oid_or_null(key_index(old, relation)?));
-    let statement = format!("DELETE FROM ONLY {label} WHERE {} IS NULL", name(part));
     for (part, _) in old.0.iter().zip(&new.0).filter(|(old, new)| old.is_nullable && !new.is_nullable) {
-        Query::caller(Mode::Latest).run(&statement, &[])?;
+        Query::caller(Mode::Latest).run(&format!("DELETE FROM ONLY {label} WHERE {} IS NULL", name(part)), &[])?;
     }
     if old.is_nullable() == new.is_nullable() {
         return Ok(Vec::new());

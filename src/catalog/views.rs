@@ -1,7 +1,7 @@
 //! Definitions of views, and the objects that depend on them.
 
 use crate::catalog::query::Query;
-use crate::catalog::upcasts::{has_view_upcasts, set_view_upcasts};
+use crate::catalog::upcasts::set_view_upcasts;
 use crate::catalog::{Feature, table_label};
 use crate::error::{Error, Result, internal, state};
 use crate::pg::spi::{self, Mode, Row, arg};
@@ -93,7 +93,7 @@ pub(super) fn begins_expression() -> &'static str {
 
 /// Returns a query for the records of views, which ends with `clauses`.
 fn select_records(clauses: &str) -> Result<String> {
-    let upcasts = if has_view_upcasts()? {
+    let upcasts = if Feature::ViewUpcasts.is_installed() {
         "(SELECT u.upcasts FROM gundb.view_upcast u WHERE u.view = d.number)"
     } else {
         "NULL::text[]"

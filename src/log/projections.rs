@@ -5,7 +5,7 @@ use crate::error::{Failure, Result};
 use crate::pg::attempt::LockTimeout;
 use crate::state::preload;
 use crate::state::stream::Stream;
-use gundb_core::forget::Log;
+use gundb_core::log::Log;
 use gundb_core::{Clock, Dot, Event, Lane, SiteId};
 use pgrx::pg_sys::{self, Oid};
 use std::sync::OnceLock;

@@ -19,7 +19,7 @@ use crate::view;
 use Projection::{Consumers, KeyNotes, Orders, Retention, Signatures, Spans, TrackedRows, Views, Waiting};
 use gundb_core::restamp::Restamped;
 use gundb_core::retention::Removal;
-use gundb_core::sync::filter::system_stream;
+use gundb_core::stream_name::system_stream;
 use gundb_core::{Dot, Event, Hlc, StreamId};
 use gundb_replication::signatures::Writes;
 use gundb_site::Backend;

@@ -166,7 +166,7 @@ fn by_hand() -> Origin {
 
 /// Applies imported bundles that came too early and whose requirements are met by now.
 pub fn open_kept() -> Result<()> {
-    if !catalog::has_peers()? || !buffer::has_buffered()? {
+    if !catalog::Feature::Peers.is_installed() || !buffer::has_buffered()? {
         return Ok(());
     }
     advisory::lock_imported()?;

@@ -34,7 +34,7 @@ pub struct CreatedTables {
 /// Creates tables for streams that were declared by other sites.
 pub fn create_missing_tables() -> Result<CreatedTables> {
     let (mut adopted, mut tried) = (CreatedTables::default(), 0);
-    if !catalog::has_peers()? {
+    if !catalog::Feature::Peers.is_installed() {
         return Ok(adopted);
     }
     if catalog::take_declared_streams()? {

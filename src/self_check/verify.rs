@@ -125,7 +125,7 @@ fn lane_problem(spi: &Spi, table: &StreamTable, site: &SiteId, lane: Lane, head:
             done = seq;
         }
         // The chain says nothing about the part that is left; the orders do.
-        if !shortened.is_empty() && catalog::forgets()? {
+        if !shortened.is_empty() && catalog::Feature::Forgetting.is_installed() {
             let log = DatabaseLog::for_reading()?;
             let wrong = unexplained(&log, table.stream, log.events_of_ids(table.stream, &shortened)?)?;
             let here = wrong.iter().map(|event| event.dot).filter(|dot| (dot.site, dot.lane) == (*site, lane));

@@ -270,7 +270,7 @@ impl OnlineBuild {
 
 /// Returns a view that is about to be built, with the upcasts that its stream has now.
 pub fn with_current_upcasts(mut record: ViewRecord) -> Result<ViewTable> {
-    if catalog::has_view_upcasts()? {
+    if catalog::Feature::ViewUpcasts.is_installed() {
         // Another upcast may arrive before the view is visible, so the worker checks after the commit.
         transaction::defer_work(shared::database()?, DeferredWork::MissingTables);
         record.upcasts = record.current_upcasts()?;

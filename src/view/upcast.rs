@@ -76,7 +76,7 @@ fn is_outdated(view: &ViewRecord) -> Result<bool> {
 /// Returns the tables of the views that were built with other upcasts than their streams have.
 pub fn outdated_views() -> Result<Vec<Oid>> {
     let mut outdated = Vec::new();
-    if catalog::has_view_upcasts()? {
+    if catalog::Feature::ViewUpcasts.is_installed() {
         for view in catalog::views()? {
             outdated.extend(is_outdated(&view)?.then_some(view.relation));
         }

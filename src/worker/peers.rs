@@ -129,7 +129,7 @@ impl Peers {
         // Changes that commit during the read cause another one.
         let (mut is_whole, mut asking, removals) = (true, None, mine.removals());
         let wanted = transaction(|| {
-            if !catalog::has_peers()? {
+            if !catalog::Feature::Peers.is_installed() {
                 return Ok(Vec::new());
             }
             // A restore may not have loaded the peers yet, so none could tell whether the original site still runs.

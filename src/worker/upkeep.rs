@@ -121,7 +121,7 @@ fn is_ready_for(duty: Duty) -> Result<bool> {
     }
     Ok(match duty {
         Duty::Revocations | Duty::RevokedEvents => catalog::Feature::Keys.is_installed(),
-        Duty::Orders => catalog::forgets()? && !catalog::is_being_restored()?,
+        Duty::Orders => catalog::Feature::Forgetting.is_installed() && !catalog::is_being_restored()?,
         Duty::Retention | Duty::Deletion | Duty::Delivery => {
             catalog::Feature::Retention.is_installed() && !catalog::is_being_restored()?
         }

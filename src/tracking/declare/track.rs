@@ -1,6 +1,6 @@
 //! `track_table`, `track_table_with` and `untrack_table`.
 
-use crate::apply::is_replicated_write;
+use crate::state::replica_mode::is_replicated_write;
 use crate::catalog::{self, QualifiedName, SCHEMA};
 use crate::error::{Error, Result, internal, state};
 use crate::log::run;
