@@ -70,11 +70,10 @@ fn refresh(stored: &HeldReport, HeldReport { bytes: report, credentials, made_ms
 fn store_reports(reports: &[&HeldReport]) -> Result<()> {
     let statement = "INSERT INTO gundb.report VALUES ($1, $2, $3, to_timestamp($4 / 1000.0), $5)
                          ON CONFLICT (site) DO UPDATE SET report = $2, credentials = $3, made = excluded.made, is_verified = $5";
-    let bytea = |bytes: &[u8]| arg::bytea(bytes);
     for HeldReport { site, bytes, credentials, made_ms, is_verified } in reports {
-        let (site, made) = (arg::site(site), arg::int8(made_ms.cast_signed()));
+        let (site, made) = (arg::site(*site), arg::int8(made_ms.cast_signed()));
         Query::owner(Mode::Write)
-            .run(statement, &[site, bytea(bytes), bytea(credentials), made, arg::bool(*is_verified)])?;
+            .run(statement, &[site, arg::bytea(bytes), arg::bytea(credentials), made, arg::bool(*is_verified)])?;
     }
     let statement = "DELETE FROM gundb.report WHERE made < now() - $1 * interval '1 ms'";
     Query::owner(Mode::Write).run(statement, &[arg::int8(KEPT_MS.cast_signed())])

@@ -95,7 +95,7 @@ pub fn is_being_restored() -> Result<bool> {
     let changes = CHANGES.get();
     let statement = "SELECT inhrelid FROM pg_catalog.pg_inherits WHERE inhparent = 'gundb.event'::pg_catalog.regclass
                      EXCEPT SELECT relid FROM gundb.stream_table";
-    let is_whole = Ok(!Query::caller(Mode::Latest).exists(statement, &[])?)?;
+    let is_whole = !Query::caller(Mode::Latest).exists(statement, &[])?;
     WHOLE_AT.set(is_whole.then_some(changes));
     Ok(!is_whole)
 }

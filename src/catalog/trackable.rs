@@ -143,7 +143,7 @@ pub fn trackable(table: Oid) -> Result<Trackable> {
         })
     };
     let missing = || Error::new(state::UNDEFINED_TABLE, format!("relation with OID {} does not exist", table.to_u32()));
-    Query::caller(Mode::Latest).first(&facts, &[arg::oid(table)], trackable)?.ok_or_else(missing)
+    Ok(Query::caller(Mode::Latest).first(&facts, &[arg::oid(table)], trackable)?.ok_or_else(missing)?)
 }
 
 /// Returns the tables that have a trigger with this function and may have lost their key, each with whether it has any.

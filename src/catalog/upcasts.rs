@@ -6,16 +6,21 @@ use crate::catalog::{Feature, text_array_arg};
 use crate::error::Result;
 use crate::pg::spi::{self, Mode, arg};
 use gundb_core::StreamId;
-use gundb_core::upcast::{DEFINITION_TYPES, UPCAST_DEFINED, Upcast, Upcasts};
+use gundb_core::upcast::{DEFINITION_TYPES, UPCAST_DEFINED, Upcast, Upcasts, ViewInput};
 use pgrx::pg_sys::Oid;
 
 /// Returns the upcasts that this site and trusted sites have defined for a stream, as of now.
 pub fn upcasts(stream: &str) -> Result<Upcasts> {
     let events = super::trusted_definitions(Some(stream), &DEFINITION_TYPES)?;
-    let mut upcasts = Upcasts::of(events.iter().map(|event| (event.kind.as_str(), event.data.as_str())));
+    Ok(Upcasts::of(events.iter().map(|event| (event.kind.as_str(), event.data.as_str()))))
+}
+
+/// Returns the input of a stream's views without kept state, as of now.
+pub(super) fn view_input(stream: &str) -> Result<ViewInput> {
+    let upcasts = upcasts(stream)?;
     let window = || Ok((super::window(stream)?, super::cut(StreamId::of_name(stream), super::CutFor::Window)?));
-    (upcasts.since, upcasts.cut) = spi::with_latest_snapshot(window)?;
-    Ok(upcasts)
+    let (since, cut) = spi::with_latest_snapshot(window)?;
+    Ok(ViewInput { upcasts, since, cut, kept: None })
 }
 
 /// Appends the definition of an upcast.

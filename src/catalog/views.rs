@@ -5,7 +5,7 @@ use crate::catalog::upcasts::set_view_upcasts;
 use crate::catalog::{Feature, table_label};
 use crate::error::{Error, Result, internal, state};
 use crate::pg::spi::{self, Mode, Row, arg};
-use gundb_core::upcast::Upcasts;
+use gundb_core::upcast::ViewInput;
 use gundb_core::view::Definition;
 use pgrx::pg_sys::Oid;
 use uuid::Uuid;
@@ -54,12 +54,12 @@ impl ViewRecord {
 
     /// Returns the id of the view's kept state, if it has one.
     pub fn kept(&self) -> Option<Uuid> {
-        Upcasts::from_texts(&self.upcasts).kept
+        ViewInput::from_texts(&self.upcasts).kept
     }
 
     /// Returns the upcasts with which the view would be built now.
     pub fn current_upcasts(&self) -> Result<Vec<String>> {
-        Ok(super::upcasts(&self.stream)?.for_view(self.kept()).texts())
+        Ok(super::view_input(&self.stream)?.for_view(self.kept()).texts())
     }
 
     /// Returns the definition, without the reducer.

@@ -92,7 +92,7 @@ fn problems_of_kept_views(log: &DatabaseLog) -> Result<Vec<Problem>> {
     let mut problems = Vec::new();
     for state in log.kept_states()? {
         let missed = members::read(log)?.missed_orders();
-        for view in Site.local_views(&state.stream, true)?.iter().filter(|view| view.upcasts.kept == Some(state.id)) {
+        for view in Site.local_views(&state.stream, true)?.iter().filter(|view| view.input.kept == Some(state.id)) {
             problems.extend(kept::problems(log, catalog::kept_in_snapshot, view, &missed, Tool::Sql)?);
         }
     }

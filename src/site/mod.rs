@@ -35,7 +35,7 @@ use gundb_core::stream_name::SYSTEM_STREAM;
 use gundb_core::sync::filter::Filter;
 use gundb_core::sync::transfer::{self, Transfers};
 use gundb_core::tracked::Cut;
-use gundb_core::upcast::Upcasts;
+use gundb_core::upcast::ViewInput;
 use gundb_core::view::ReadEvent;
 use gundb_core::{Dot, Run, SiteId, StreamId};
 use gundb_replication::ConfiguredLink;
@@ -182,8 +182,8 @@ impl Backend for Site {
     }
 
     fn view_windows(&self, stream: &str) -> Result<Vec<ViewWindow>> {
-        let upcasts = window_views(stream)?.map(|view| Upcasts::from_texts(&view.upcasts));
-        Ok(upcasts.map(|upcasts| ViewWindow { since: upcasts.since, cut: upcasts.cut }).collect())
+        let inputs = window_views(stream)?.map(|view| ViewInput::from_texts(&view.upcasts));
+        Ok(inputs.map(|input| ViewWindow { since: input.since, cut: input.cut }).collect())
     }
 
     fn set_window(&mut self, stream: &str, window: &ViewWindow) -> Result<()> {

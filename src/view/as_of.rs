@@ -206,12 +206,12 @@ impl<'a> AsOf<'a> {
         {
             return Err(not_kept(&self.stream.name, since).into());
         }
-        let Some(since) = self.view.upcasts.since else { return Ok(()) };
+        let Some(since) = self.view.input.since else { return Ok(()) };
         let mut scan = unsafe { scan::Scan::begin(relation, self.stream.primary_key, Visibility::Snapshot)? };
         let is_read =
             |last: Dot| unsafe { scan.event(&last.site, last.lane, last.seq) }.is_some_and(|one| one.hlc >= since);
         // Carried rows are written long after the moment for which they stand.
-        let has_rows = self.view.upcasts.cut.as_ref().is_none_or(|cut| cut.is_within(&self.clock));
+        let has_rows = self.view.input.cut.as_ref().is_none_or(|cut| cut.is_within(&self.clock));
         if has_rows && self.clock.iter().any(is_read) || self.clock == build::clock_up_to(self.stream, None)? {
             return Ok(());
         }

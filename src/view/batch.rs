@@ -55,9 +55,9 @@ pub fn read(view: &ViewTable, event: &Stored) -> ReadEvent {
     let reading = match event.kind {
         // A reducer is given stored events, in their order.
         CARRIED if view.record.reducer.is_some() => Reading::NotTaken,
-        _ => view.upcasts.read_at(&view.view, &seen, &event.mark),
+        _ => view.input.read_at(&view.view, &seen, &event.mark),
     };
-    view.misspellings.borrow_mut().check(&view.view, &view.upcasts, &seen, &reading);
+    view.misspellings.borrow_mut().check(&view.view, &view.input, &seen, &reading);
     ReadEvent { id: event.id, mark: event.mark, reading }
 }
 

@@ -95,7 +95,7 @@ pub fn build_new(place: &QualifiedName, wanted: ViewTable) -> Result<Oid> {
     }
     let view = with_current_upcasts(wanted.record)?.with_table(made, catalog::new_view_number()?);
     warn_if_read_twice(&view)?;
-    if view.upcasts.since.is_some() || catalog::drops_events(&view.record.stream)? {
+    if view.input.since.is_some() || catalog::drops_events(&view.record.stream)? {
         let message =
             format!("the view shows only the events of stream \"{}\" that this site keeps", view.record.stream);
         boundary::warning_with_hint(

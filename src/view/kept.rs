@@ -12,7 +12,7 @@ use crate::view::rebuild::Rebuild;
 use crate::view::table::ViewTable;
 use gundb_core::fold::KeptRow;
 use gundb_core::health::Tool;
-use gundb_core::upcast::Upcasts;
+use gundb_core::upcast::ViewInput;
 use gundb_site::kept::{Kept, KeptError, LocalView, Page};
 use pgrx::pg_sys;
 use uuid::Uuid;
@@ -45,7 +45,7 @@ pub fn rebuild(view: &LocalView, kept: Option<Uuid>) -> Result<()> {
     let relation = record_of(view)?.relation;
     catalog::lock(relation, pg_sys::ShareUpdateExclusiveLock)?;
     let view = ViewTable::of_table(relation)?;
-    let record = ViewRecord { upcasts: Upcasts::default().for_view(kept).texts(), ..view.record.clone() };
+    let record = ViewRecord { upcasts: ViewInput::default().for_view(kept).texts(), ..view.record.clone() };
     spi::as_table_owner(relation, || Rebuild::begin(&view, record)?.finish(&view).map(drop))
 }
 
@@ -58,7 +58,7 @@ fn entries(at: Visibility) -> fn(&str) -> Result<Vec<Vec<u8>>> {
 
 impl ViewTable {
     pub fn kept(&self) -> Option<Kept<'_>> {
-        Kept::of(&self.view, &self.upcasts)
+        Kept::of(&self.view, &self.input)
     }
 
     /// Returns what dropped events gave to an encoded key.
@@ -96,7 +96,7 @@ impl ViewTable {
             stream: self.record.stream.clone(),
             view: self.view.clone(),
             rules: self.record.filter.clone(),
-            upcasts: Upcasts::clone(&self.upcasts),
+            input: ViewInput::clone(&self.input),
         })
     }
 }

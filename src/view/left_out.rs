@@ -39,7 +39,7 @@ pub fn report_ignored(view: &ViewTable, has_client: bool) -> Result<()> {
 /// Warns of the paths of a view that the schemas of its types do not list, unless that was so `before`.
 pub fn warn_of_unlisted(view: &ViewTable, before: &TypeSchemas) -> Result<()> {
     let label = catalog::table_label(view.relation)?;
-    let unlisted = |schemas: &TypeSchemas| schemas.unlisted_paths(&view.view, &view.upcasts, &label);
+    let unlisted = |schemas: &TypeSchemas| schemas.unlisted_paths(&view.view, &view.input.upcasts, &label);
     let new = &unlisted(&catalog::type_schemas(&view.record.stream)?) - &unlisted(before);
     warn_readers(view, Vec::from_iter(new), "the schema with gundb.define_event")
 }

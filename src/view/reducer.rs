@@ -24,7 +24,7 @@ use core::mem::offset_of;
 use gundb_core::Printer;
 use gundb_core::fold::{EventPosition, REDUCED_BYTES_MAX, Reduce};
 use gundb_core::schema::Stop;
-use gundb_core::upcast::Upcasts;
+use gundb_core::upcast::{Upcasts, ViewInput};
 use pgrx::PgMemoryContexts;
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::borrow::Cow;
@@ -70,7 +70,7 @@ pub struct Reducer {
     descriptor: pg_sys::TupleDesc,
     subtransaction: Option<Subtransaction>,
     events: Scan,
-    upcasts: Rc<Upcasts>,
+    input: Rc<ViewInput>,
     /// The last state: its text, and the jsonb that is passed to the function.
     state: Option<(String, Datum)>,
     /// Holds the function's own memory, the descriptor and the last state.
@@ -108,8 +108,8 @@ impl Reducer {
             let frame = Box::new(Frame { info: base, arguments: Default::default() });
             let call_memory = PgMemoryContexts::new("gundb call of a reducer");
             let events = Scan::begin(relation, stream.primary_key, Visibility::Latest)?;
-            let (subtransaction, state, upcasts) = (None, None, view.upcasts.clone());
-            Ok(Reducer { refusal, frame, descriptor, subtransaction, events, upcasts, state, memory, call_memory })
+            let (subtransaction, state, input) = (None, None, view.input.clone());
+            Ok(Reducer { refusal, frame, descriptor, subtransaction, events, input, state, memory, call_memory })
         }
     }
 
@@ -161,7 +161,7 @@ impl Reducer {
         // function never change. What it returns lies in the memory of the call.
         unsafe {
             let state = self.given(state)?;
-            let (events, descriptor, upcasts) = (&mut self.events, self.descriptor, &self.upcasts);
+            let (events, descriptor, upcasts) = (&mut self.events, self.descriptor, &self.input.upcasts);
             let event = self
                 .call_memory
                 .switch_to(|_| in_new_form(events.composite(mark, descriptor)?, descriptor, upcasts))?;

@@ -10,7 +10,7 @@ use crate::view::heap_writer::{self, Layout};
 use crate::view::reduction;
 use gundb_core::Datum;
 use gundb_core::fold::{Causality, FoldValue, RowState, Shape};
-use gundb_core::upcast::Upcasts;
+use gundb_core::upcast::ViewInput;
 use gundb_core::view::{Column, Columns, DefinitionError, Filter, Folder, Key, View, example, stored_query};
 use gundb_core::view_warnings::Misspellings;
 use pgrx::pg_sys::{self, Oid};
@@ -27,7 +27,7 @@ pub struct ViewTable {
     pub view: View,
     pub shape: Shape,
     /// The upcasts that the view was built with.
-    pub upcasts: Rc<Upcasts>,
+    pub input: Rc<ViewInput>,
     pub record: ViewRecord,
     /// Probable misspellings in the events that this backend has read for the view.
     pub misspellings: RefCell<Misspellings>,
@@ -67,7 +67,7 @@ impl ViewTable {
             strict: record.strict,
             view,
             shape,
-            upcasts: Rc::new(Upcasts::from_texts(&record.upcasts)),
+            input: Rc::new(ViewInput::from_texts(&record.upcasts)),
             record,
             misspellings: RefCell::default(),
             statements: OnceCell::new(),
@@ -109,7 +109,7 @@ impl ViewTable {
                 strict,
                 view,
                 shape,
-                upcasts: self.upcasts.clone(),
+                input: self.input.clone(),
                 misspellings: RefCell::default(),
                 record,
                 statements,

@@ -1,6 +1,5 @@
 //! `track_table`, `track_table_with` and `untrack_table`.
 
-use crate::state::replica_mode::is_replicated_write;
 use crate::catalog::{self, QualifiedName, SCHEMA};
 use crate::error::{Error, Result, internal, state};
 use crate::log::run;
@@ -12,6 +11,7 @@ use crate::replication::link_configuration;
 use crate::site::tables::follow_cut;
 use crate::sql_function;
 use crate::state::appending::is_appending;
+use crate::state::replica_mode::is_replicated_write;
 use crate::state::{drop_permission, stream, transaction};
 use crate::tracking::capture::all_rows::with_relation;
 use crate::tracking::capture::running_statements::{are_written, refuse_unfinished};

@@ -7,9 +7,11 @@
 //! |---|---|
 //! | `mapping` | the JSON of a mapping, and its errors |
 //! | `rule` | the effect of one rule on data and on paths |
+//! | `input` | [`ViewInput`]: the events that a view reads, and their form |
 //! | `document` | the new form of single values, for views |
 
 mod document;
+mod input;
 mod mapping;
 mod rule;
 #[cfg(test)]
@@ -17,16 +19,13 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use uuid::Uuid;
-
-use crate::Hlc;
-use crate::fold::{Effect, EventPosition, FoldEvent, REVERTED};
 use crate::json::{Json, Limits};
 use crate::limits::TYPE_BYTES_MAX;
 use crate::path::{Document, EventView, Path, PathSegment, Root};
-use crate::tracked::{CARRIED, Carried, Cut, INSERTED, TABLE_TRACKED};
+use crate::tracked::TABLE_TRACKED;
 use crate::view::{Reading, View};
 use document::{RuleGroup, UpcastDocument};
+pub use input::ViewInput;
 pub use mapping::UpcastError;
 use rule::Rule;
 
@@ -34,12 +33,6 @@ use rule::Rule;
 pub const UPCAST_DEFINED: &str = "UpcastDefined";
 /// Types of the definitions on which the upcasts of a stream depend.
 pub const DEFINITION_TYPES: [&str; 2] = [UPCAST_DEFINED, TABLE_TRACKED];
-/// Start of the text by which a view records its window.
-const SINCE: &str = "since ";
-/// Start of the text by which a view records its kept state.
-const KEPT: &str = "kept ";
-/// Start of the text by which a view records its cut.
-const CUT: &str = "cut ";
 
 /// The mapping that leads to one version of an event type.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -84,7 +77,7 @@ impl Upcast {
     }
 }
 
-/// The upcasts that apply to a stream, and the window that its views show.
+/// The upcasts that apply to a stream.
 #[derive(Debug, Clone, Default)]
 pub struct Upcasts {
     /// Upcasts by type and version.
@@ -92,17 +85,11 @@ pub struct Upcasts {
     /// Rules of all versions, by type.
     groups: BTreeMap<String, Vec<RuleGroup>>,
     is_tracked: bool,
-    /// Views read no event before this stamp. They record it with their upcasts, and are rebuilt when it moves.
-    pub since: Option<Hlc>,
-    /// The cut at `since`, if the stream is a table's history.
-    pub cut: Option<Cut>,
-    /// Id of the [kept state](crate::kept_state::KeptState) that a view has in place of a window.
-    pub kept: Option<Uuid>,
 }
 
 impl PartialEq for Upcasts {
     fn eq(&self, other: &Upcasts) -> bool {
-        self.all == other.all && self.since == other.since && self.cut == other.cut && self.kept == other.kept
+        self.all == other.all
     }
 }
 
@@ -131,30 +118,6 @@ impl Upcasts {
             upcast.rules.iter().for_each(|rule| RuleGroup::add(groups, rule));
         }
         Upcasts { all, groups, ..Upcasts::default() }
-    }
-
-    /// Returns the upcasts of a stream as they apply to a view with or without kept state.
-    pub fn for_view(self, kept: Option<Uuid>) -> Upcasts {
-        Upcasts { since: self.since.filter(|_| kept.is_none()), kept, ..self }
-    }
-
-    /// Returns the form in which a view records the upcasts that it was built with.
-    pub fn texts(&self) -> Vec<String> {
-        let cut = self.cut.as_ref().map(|cut| format!("{CUT}{}", cut.text()));
-        self.iter()
-            .map(Upcast::data)
-            .chain(cut)
-            .chain(self.kept.map(|id| format!("{KEPT}{id}")))
-            .chain(self.since.map(|since| format!("{SINCE}{}", since.to_bits())))
-            .collect()
-    }
-
-    /// Reads the result of [`Upcasts::texts`].
-    pub fn from_texts(texts: &[String]) -> Upcasts {
-        let since = texts.last().and_then(|text| Hlc::from_bits(text.strip_prefix(SINCE)?.parse().ok()?));
-        let cut = texts.iter().find_map(|text| Cut::parse(text.strip_prefix(CUT)?));
-        let kept = texts.last().and_then(|text| text.strip_prefix(KEPT)?.parse().ok());
-        Upcasts { since, cut, kept, ..Upcasts::of(texts.iter().map(|data| (UPCAST_DEFINED, data.as_str()))) }
     }
 
     /// Returns the upcasts, ordered by type and version.
@@ -200,34 +163,13 @@ impl Upcasts {
     }
 
     /// Reads an event for a view, in its new form. A path of the view whose value was moved leads to the new place.
-    pub fn read(&self, view: &View, event: &EventView<'_>) -> Reading {
+    fn read(&self, view: &View, event: &EventView<'_>) -> Reading {
         match self.groups.get(event.kind) {
-            _ if Some(event.hlc) < self.since && event.kind != REVERTED => Reading::NotTaken,
             Some(groups) if event.data.is_object() => {
                 view.read(&EventView { data: &UpcastDocument { groups, stored: event.data }, ..*event })
             }
             _ => view.read(event),
         }
-    }
-
-    /// Like [`Upcasts::read`], for an event that is stored. Under a cut, a carried row is read as the row's insert.
-    pub fn read_at(&self, view: &View, event: &EventView<'_>, at: &EventPosition) -> Reading {
-        let Some(cut) = &self.cut else { return self.read(view, event) };
-        if event.kind != CARRIED {
-            return if cut.covers(at) && event.kind != REVERTED { Reading::NotTaken } else { view.read(event) };
-        }
-        let carried = Carried::read(event.meta).filter(|carried| cut.owns(carried, at));
-        let Some((&mark, others)) = carried.as_ref().and_then(|it| it.inserts.split_first()) else {
-            return Reading::NotTaken;
-        };
-        let mut reading = view.read(&EventView { kind: INSERTED, site: mark.site, hlc: mark.hlc, ..*event });
-        if let Reading::Event { rows, .. } = &mut reading {
-            for row in rows {
-                let effect = std::mem::replace(&mut row.effect, Effect::Delete);
-                row.effect = Effect::Carried(Box::new(FoldEvent { mark, others: others.to_vec(), effect }));
-            }
-        }
-        reading
     }
 
     /// Returns a warning for each value that a view's query reads at its old path and at its new one. Both lead to the

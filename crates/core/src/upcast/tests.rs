@@ -22,7 +22,7 @@ fn json(text: &str) -> Json {
 
 fn upcasts(all: &[(i32, &str)]) -> Upcasts {
     let texts = all.iter().map(|(version, mapping)| Upcast::new("T", *version, mapping).unwrap().data());
-    Upcasts::from_texts(&texts.collect::<Vec<_>>())
+    ViewInput::from_texts(&texts.collect::<Vec<_>>()).upcasts
 }
 
 fn at(document: &dyn Document, path: &str) -> Option<Json> {
@@ -64,7 +64,8 @@ fn versions_apply_in_order_and_the_last_definition_of_each_counts() {
     ]);
     assert_eq!(all.apply("T", &json("{}")), Some(json(r#"{"b": 2}"#)));
     assert_eq!(all.apply("T", &json(r#"{"b": 5}"#)), Some(json(r#"{"b": 5}"#)));
-    assert_eq!(Upcasts::from_texts(&all.texts()), all);
+    let input = ViewInput { upcasts: all.clone(), ..ViewInput::default() };
+    assert_eq!(ViewInput::from_texts(&input.texts()), input);
 }
 
 #[test]
@@ -72,7 +73,7 @@ fn invalid_definitions_and_those_of_tracked_tables_are_ignored() {
     let valid = Upcast::new("T", 2, MAPPING).unwrap();
     let data = valid.data();
     let texts = [data.clone(), "7".to_owned(), data.replace("drop", "burn"), data.replace("\"T\"", "\"gundb.T\"")];
-    assert_eq!(Upcasts::from_texts(&texts).texts(), [data.as_str()]);
+    assert_eq!(ViewInput::from_texts(&texts).texts(), [data.as_str()]);
     let tracked = Upcasts::of([(UPCAST_DEFINED, data.as_str()), (TABLE_TRACKED, "{}")]);
     assert!(!tracked.has_type("T"));
     assert_eq!(tracked.check(&valid), Err(UpcastError::Tracked));

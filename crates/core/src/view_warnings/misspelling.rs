@@ -16,7 +16,7 @@ use crate::datum::Datum;
 use crate::fold::{Effect, Operation};
 use crate::path::{EventView, Path, PathSegment, Root};
 use crate::tracked::CARRIED;
-use crate::upcast::Upcasts;
+use crate::upcast::ViewInput;
 use crate::view::{Column, Reading, RowEffect, Selector, Source, View};
 
 /// Minimum letters of the longer name for a wrong letter to count as a slip.
@@ -94,15 +94,15 @@ pub struct Misspellings {
 
 impl Misspellings {
     /// Checks an event that the view has read. An event that gives a value to every column costs nothing more.
-    pub fn check(&mut self, view: &View, upcasts: &Upcasts, event: &EventView<'_>, reading: &Reading) {
+    pub fn check(&mut self, view: &View, input: &ViewInput, event: &EventView<'_>, reading: &Reading) {
         // An upcast changes the names of properties.
-        let slip = if upcasts.has_type(event.kind) { None } else { slip(view, event, reading) };
+        let slip = if input.upcasts.has_type(event.kind) { None } else { slip(view, event, reading) };
         let skip = skip(view, event, reading);
         if slip.is_none() && skip.is_none() {
             return;
         }
         // A forgotten event lacks its key and properties on purpose.
-        if event.is_shortened() || event.kind == CARRIED || Some(event.hlc) < upcasts.since {
+        if event.is_shortened() || event.kind == CARRIED || Some(event.hlc) < input.since {
             return;
         }
         let found = Misspelling { kind: event.kind.to_owned(), slip, skip };
@@ -285,7 +285,7 @@ mod tests {
             let meta = if data == Json::Null { format!(r#"{{"{HASH}": ""}}"#) } else { "{}".to_owned() };
             let meta = Json::parse(&meta, Limits::default()).unwrap();
             let event = EventView { key: Some("a"), kind, id, site, hlc, data: &data, meta: &meta };
-            found.check(&view, &Upcasts::default(), &event, &view.read(&event));
+            found.check(&view, &ViewInput::default(), &event, &view.read(&event));
         }
         let found = found.take(&view, "v", || Ok::<_, ()>(TypeSchemas::default())).unwrap();
         found.into_iter().map(|found| found.message).collect()

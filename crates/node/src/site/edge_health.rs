@@ -263,7 +263,7 @@ fn forgotten(edge: &Edge, now_ms: u64) -> Result<Finding> {
     let requests = log.requests(&members)?;
     let upcasts = |id| {
         let stream = definitions.name(id).and_then(|name| definitions.streams.get(name));
-        Ok(stream.map(|stream| stream.upcasts.clone()).unwrap_or_default())
+        Ok(stream.map(|stream| stream.input.upcasts.clone()).unwrap_or_default())
     };
     let usual = members.finding(&requests, now_ms, Tool::Shell, |site| definitions.site_name(site));
     with_moved_values(usual, &log, &requests, Tool::Shell, upcasts)

@@ -27,7 +27,7 @@ pub fn at_edge(edge: &Edge) -> Result<Vec<RetainedStream>> {
     let log = edge.log()?;
     let definitions = edge.shown().definitions;
     let settings = Settings::read(&log)?;
-    let with_window = definitions.streams.iter().filter(|(_, stream)| stream.upcasts.since.is_some());
+    let with_window = definitions.streams.iter().filter(|(_, stream)| stream.input.since.is_some());
     let all = with_window.map(|(name, _)| (name.clone(), None)).chain(blockers(edge, &log, &settings)?);
     let row = |(stream, blocker): (String, Option<Blocker>)| {
         let setting = settings.of(&stream);

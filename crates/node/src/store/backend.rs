@@ -152,7 +152,7 @@ impl Backend for StoreTransaction<'_, '_> {
 
     fn view_windows(&self, stream: &str) -> Result<Vec<ViewWindow>> {
         let views = self.window_views(stream);
-        Ok(views.map(|view| ViewWindow { since: view.upcasts.since, cut: view.upcasts.cut.clone() }).collect())
+        Ok(views.map(|view| ViewWindow { since: view.input.since, cut: view.input.cut.clone() }).collect())
     }
 
     fn set_window(&mut self, stream: &str, window: &ViewWindow) -> Result<()> {

@@ -75,7 +75,7 @@ impl Edge {
         let (stream, upcast) = (stream.to_owned(), Upcast::new(kind, version, mapping).map_err(refusal)?);
         let data = json!({ "type": kind, "version": version, "mapping": serde_json::Value::from(&upcast.mapping) });
         self.writer.call(false, move |writing| {
-            if writing.state.definitions.users_stream(&stream)?.upcasts.check(&upcast).map_err(refusal)? {
+            if writing.state.definitions.users_stream(&stream)?.input.upcasts.check(&upcast).map_err(refusal)? {
                 append::define(writing, UPCAST_DEFINED, &stream, &data)?;
             }
             Ok(())

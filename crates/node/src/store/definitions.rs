@@ -12,7 +12,7 @@ use gundb_core::schema::Schema;
 use gundb_core::stream_name::{SYSTEM_STREAM, system_stream};
 use gundb_core::suggest::similar;
 use gundb_core::tracked::{Layout, TABLE_SCOPED, TABLE_TRACKED};
-use gundb_core::upcast::{DEFINITION_TYPES, Upcasts};
+use gundb_core::upcast::{DEFINITION_TYPES, Upcasts, ViewInput};
 use gundb_core::view::Definition;
 use gundb_core::view::shared::{Content, SharedViews, VIEW_DEFINED};
 use gundb_core::{Event, Json, Limits, STREAM_DECLARED, SiteId, StreamId, StreamName};
@@ -84,7 +84,7 @@ pub struct Stream {
     /// The names of the types of its columns.
     pub table_types: BTreeMap<String, String>,
     pub types: BTreeMap<String, Type>,
-    pub upcasts: Upcasts,
+    pub input: ViewInput,
 }
 
 #[derive(Debug)]
@@ -114,7 +114,7 @@ impl Definitions {
                     table_key: Vec::new(),
                     table_types: BTreeMap::new(),
                     types: BTreeMap::new(),
-                    upcasts: Upcasts::default(),
+                    input: ViewInput::default(),
                 },
             );
         }
@@ -166,8 +166,8 @@ impl Definitions {
         events.retain(|(counts, event)| *counts && DEFINITION_TYPES.contains(&event.kind.as_str()));
         for (name, stream) in &mut definitions.streams {
             let of_stream = events.iter().filter(|(_, event)| event.key.as_ref() == Some(name));
-            stream.upcasts = Upcasts::of(of_stream.map(|(_, event)| (event.kind.as_str(), event.data.as_str())));
-            (stream.upcasts.since, stream.upcasts.cut) = (reader.window(stream.id)?, reader.cut(stream.id)?);
+            stream.input.upcasts = Upcasts::of(of_stream.map(|(_, event)| (event.kind.as_str(), event.data.as_str())));
+            (stream.input.since, stream.input.cut) = (reader.window(stream.id)?, reader.cut(stream.id)?);
         }
         Ok(definitions)
     }
@@ -261,10 +261,10 @@ impl Definitions {
 impl Stream {
     /// Replaces the data of events by its new form, after which it no longer matches their chains.
     pub fn upcast(&self, events: &mut [Event]) -> Result<()> {
-        for event in events.iter_mut().filter(|event| self.upcasts.has_type(&event.kind)) {
+        for event in events.iter_mut().filter(|event| self.input.upcasts.has_type(&event.kind)) {
             let stored =
                 Json::parse(&event.data, Limits { bytes: usize::MAX, ..Limits::default() }).map_err(Error::damaged)?;
-            if let Some(new) = self.upcasts.apply(&event.kind, &stored) {
+            if let Some(new) = self.input.upcasts.apply(&event.kind, &stored) {
                 event.data = new.to_string();
             }
         }

@@ -203,7 +203,7 @@ fn refuse_before_window(snapshot: &ReadSnapshot, view: &View, clock: &Clock) -> 
     }
     let Some(since) = snapshot.window(view.stream)? else { return Ok(()) };
     // Carried rows are written long after the moment for which they stand.
-    let (mut is_present, has_rows) = (true, view.upcasts.cut.as_ref().is_none_or(|cut| cut.is_within(clock)));
+    let (mut is_present, has_rows) = (true, view.input.cut.as_ref().is_none_or(|cut| cut.is_within(clock)));
     for (number, head) in snapshot.lanes(Some(view.stream))? {
         let seq = clock.get(head.lane.site, view.stream, head.lane.lane);
         if has_rows && snapshot.event_up_to(number, seq)?.is_some_and(|event| event.hlc >= since) {

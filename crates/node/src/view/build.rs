@@ -110,8 +110,8 @@ pub fn add(
     definition: &Definition,
     progress: &Progress,
 ) -> Result<()> {
-    let upcasts = writing.state.definitions.stream(&definition.stream)?.upcasts.clone();
-    let view = View { upcasts, ..View::new(name.to_owned(), writing.next_group()?, definition.clone())? };
+    let input = writing.state.definitions.stream(&definition.stream)?.input.clone();
+    let view = View { input, ..View::new(name.to_owned(), writing.next_group()?, definition.clone())? };
     writing.tables.view.insert(name, view.encode()?.as_slice())?;
     build(writing, &view, progress)?;
     let mut views = writing.state.views.0.clone();

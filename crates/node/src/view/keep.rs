@@ -42,7 +42,7 @@ impl Edge {
         }
         let snapshot = self.snapshot()?;
         let holes = snapshot.stream_holes(Some(view.stream))?;
-        Ok(match kept::states(kept_entries(&snapshot))?.iter().find(|state| Some(state.id) == view.upcasts.kept) {
+        Ok(match kept::states(kept_entries(&snapshot))?.iter().find(|state| Some(state.id) == view.input.kept) {
             Some(state) => state.partial_before(&holes),
             None => partial_before(snapshot.window(view.stream)?, &holes),
         })

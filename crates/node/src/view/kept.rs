@@ -31,7 +31,7 @@ pub(crate) fn unfolded(reader: &impl Reader, view: &View) -> Result<Unfolded> {
 
 impl View {
     pub(crate) fn kept(&self) -> Option<Kept<'_>> {
-        Kept::of(&self.parsed, &self.upcasts)
+        Kept::of(&self.parsed, &self.input)
     }
 
     /// Returns what dropped events gave to an encoded key.
@@ -57,7 +57,7 @@ impl View {
             stream: self.definition.stream.clone(),
             view: self.parsed.clone(),
             rules: self.definition.filter.clone(),
-            upcasts: self.upcasts.clone(),
+            input: self.input.clone(),
         }
     }
 }

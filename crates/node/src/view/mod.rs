@@ -46,7 +46,7 @@ mod warnings;
 
 use gundb_core::StreamId;
 use gundb_core::fold::Shape;
-use gundb_core::upcast::Upcasts;
+use gundb_core::upcast::ViewInput;
 use gundb_core::view::DefinitionError;
 use serde::{Deserialize, Serialize};
 
@@ -70,8 +70,8 @@ pub struct View {
     pub definition: Definition,
     pub parsed: gundb_core::view::View,
     pub shape: Shape,
-    /// Upcasts that the view was built with.
-    pub upcasts: Upcasts,
+    /// The input that the view was built with.
+    pub input: ViewInput,
 }
 
 /// Columns in the definition of a view whose rows a function computes.
@@ -92,7 +92,7 @@ impl View {
     pub fn read(name: String, stored: &[u8]) -> Result<View> {
         let Stored { group, upcasts, definition } = serde_json::from_slice(stored).map_err(Error::damaged)?;
         Ok(View {
-            upcasts: Upcasts::from_texts(&upcasts),
+            input: ViewInput::from_texts(&upcasts),
             ..View::new(name, group, definition).map_err(Error::damaged)?
         })
     }
@@ -107,7 +107,7 @@ impl View {
 
     /// Returns a warning for each value that the query reads both where it was and where an upcast has moved it.
     pub(crate) fn reads_twice(&self) -> Vec<String> {
-        let warnings = self.upcasts.read_twice(&self.parsed, &format!("\"{}\"", self.name)).into_iter();
+        let warnings = self.input.upcasts.read_twice(&self.parsed, &format!("\"{}\"", self.name)).into_iter();
         warnings.map(|warning| format!("{warning}; if it adds them up, define it with the new path alone")).collect()
     }
 
@@ -120,11 +120,11 @@ impl View {
         let parsed = definition.parse().map_err(invalid)?;
         let shape = parsed.shape();
         let stream = StreamId::of_name(&definition.stream);
-        Ok(View { name, group, stream, definition, parsed, shape, upcasts: Upcasts::default() })
+        Ok(View { name, group, stream, definition, parsed, shape, input: ViewInput::default() })
     }
 
     fn encode(&self) -> Result<Vec<u8>> {
-        let stored = Stored { group: self.group, upcasts: self.upcasts.texts(), definition: self.definition.clone() };
+        let stored = Stored { group: self.group, upcasts: self.input.texts(), definition: self.definition.clone() };
         serde_json::to_vec(&stored).map_err(|why| Error::new(Kind::Invalid, why.to_string()))
     }
 }

@@ -38,7 +38,7 @@ impl Edge {
         let names = ["", STREAMS, HISTORIES].into_iter().filter_map(|schema| name.strip_prefix(schema));
         let stream = names.map(str::to_owned).find(|name| streams.contains_key(name));
         let definition = definition.fixed(&Settings { stream, zone: "UTC", zone_file: &zone_file }).map_err(invalid)?;
-        if streams.get(&definition.stream).is_some_and(|stream| stream.upcasts.is_tracked()) {
+        if streams.get(&definition.stream).is_some_and(|stream| stream.input.upcasts.is_tracked()) {
             over_table(&definition)?;
         }
         definition.parse().map(|_| definition).map_err(invalid)
@@ -65,7 +65,7 @@ impl View {
     /// Returns what the author of a query should know of its view.
     pub(crate) fn remarks(&self) -> Vec<String> {
         let (Some(query), Ok(rules)) = (&self.parsed.query, self.definition.rules()) else { return Vec::new() };
-        let warning = if self.upcasts.is_tracked() { over_table(&self.definition).ok().flatten() } else { None };
+        let warning = if self.input.upcasts.is_tracked() { over_table(&self.definition).ok().flatten() } else { None };
         query.notices(&rules).into_iter().chain(warning.map(|it| format!("{}. {}", it.message, it.hint))).collect()
     }
 }

@@ -29,9 +29,9 @@ pub fn read_checking(view: &View, event: &Event, found: Option<&mut Misspellings
         // A reducer is given stored events, in their order.
         CARRIED if view.is_reduced() => Reading::NotTaken,
         _ => with_view_of(event, |seen| {
-            let reading = view.upcasts.read_at(&view.parsed, seen, &mark(event));
+            let reading = view.input.read_at(&view.parsed, seen, &mark(event));
             if let Some(found) = found {
-                found.check(&view.parsed, &view.upcasts, seen, &reading);
+                found.check(&view.parsed, &view.input, seen, &reading);
             }
             reading
         })?,

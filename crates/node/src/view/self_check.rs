@@ -76,7 +76,7 @@ impl Walk {
         let Definition { columns, key, filter, types, delete, begin, .. } = &view.definition;
         let definition = view_definition(
             [Some(columns), Some(key), filter.as_deref()],
-            [types.as_deref(), Some(delete), Some(begin), Some(&view.upcasts.texts())],
+            [types.as_deref(), Some(delete), Some(begin), Some(&view.input.texts())],
         );
         let subject = Subject::of_view(view.stream, definition, &view.parsed);
         let clock = Reader::clock(snapshot)?.restrict_to_streams(|stream| stream == view.stream);
@@ -248,7 +248,7 @@ fn differs(reader: &impl Reader, view: &View, key: &[u8], unindexed: Option<Even
 
 /// Returns false if a view was dropped, or got other upcasts.
 fn is_current(reader: &impl Reader, view: &View) -> Result<bool> {
-    let is_same = |other: View| other.group == view.group && other.upcasts.texts() == view.upcasts.texts();
+    let is_same = |other: View| other.group == view.group && other.input.texts() == view.input.texts();
     let kept = reader.views()?.into_iter().find(|(name, _)| *name == view.name);
     kept.map_or(Ok(false), |(name, kept)| View::read(name, &kept).map(is_same))
 }

@@ -129,7 +129,7 @@ pub fn follow_shared(writing: &mut StoreTransaction<'_, '_>) -> Result<()> {
         writing.change();
         let local = writing.state.views.0.get(&shared.name).cloned();
         if local.as_ref().map(|view| &view.definition) != wanted {
-            let kept = local.as_ref().and_then(|view| view.upcasts.kept);
+            let kept = local.as_ref().and_then(|view| view.input.kept);
             local.map_or(Ok(()), |view| remove(writing, &view))?;
             wanted.map_or(Ok(()), |definition| add(writing, &shared.name, definition, &Progress::default()))?;
             kept.map_or(Ok(()), |_| rebuild_onto(writing, &shared.name, kept))?;

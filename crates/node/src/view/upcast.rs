@@ -20,7 +20,7 @@ impl View {
         definitions
             .streams
             .get(&self.definition.stream)
-            .is_some_and(|stream| stream.upcasts.clone().for_view(self.upcasts.kept) != self.upcasts)
+            .is_some_and(|stream| stream.input.clone().for_view(self.input.kept) != self.input)
     }
 }
 
@@ -28,14 +28,14 @@ impl View {
 pub fn rebuild_outdated(writing: &mut StoreTransaction<'_, '_>) -> Result<()> {
     let (views, definitions) = (writing.state.views.clone(), writing.state.definitions.clone());
     let mut outdated = views.0.values().filter(|view| view.is_outdated(&definitions));
-    outdated.try_for_each(|view| rebuild_onto(writing, &view.name, view.upcasts.kept))
+    outdated.try_for_each(|view| rebuild_onto(writing, &view.name, view.input.kept))
 }
 
 /// Rebuilds a view with its stream's upcasts: onto the kept state with this id, or else for the window.
 pub fn rebuild_onto(writing: &mut StoreTransaction<'_, '_>, name: &str, kept: Option<Uuid>) -> Result<()> {
     let old = writing.state.views.view(name)?;
-    let upcasts = writing.state.definitions.stream(&old.definition.stream)?.upcasts.clone().for_view(kept);
-    let view = View { upcasts, ..View::new(old.name.clone(), old.group, old.definition.clone())? };
+    let input = writing.state.definitions.stream(&old.definition.stream)?.input.clone().for_view(kept);
+    let view = View { input, ..View::new(old.name.clone(), old.group, old.definition.clone())? };
     fold_anew(writing, &view, &Progress::default())?;
     writing.tables.view.insert(name, view.encode()?.as_slice())?;
     let mut views = writing.state.views.0.clone();

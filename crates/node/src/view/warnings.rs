@@ -69,7 +69,7 @@ impl Edge {
     /// tracked table lack.
     pub fn unlisted_paths(&self, view: &View) -> Result<BTreeSet<String>> {
         let mut warnings =
-            schemas(&self.shown().definitions, view)?.unlisted_paths(&view.parsed, &view.upcasts, &label(view));
+            schemas(&self.shown().definitions, view)?.unlisted_paths(&view.parsed, &view.input.upcasts, &label(view));
         if let Some(warning) = view.parsed.misses_changes(&label(view))
             && gundb_core::retention::is_tracked(&self.log()?, &view.definition.stream)?
         {

@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use gundb_core::fold::{Contexts, is_reverted};
 use gundb_core::path::EventView;
 use gundb_core::tracked::{Change, Cut, DELETED, History, INSERTED, UPDATED};
-use gundb_core::upcast::Upcasts;
+use gundb_core::upcast::ViewInput;
 use gundb_core::view::{Folder, ReadEvent, View, as_one};
 use gundb_core::{Dot, Event, Json, Limits};
 use uuid::Uuid;
@@ -93,13 +93,13 @@ impl Events {
 
     /// Returns a row of a read copy that is built from these events of a key.
     pub fn copied_row(&self, mut events: Vec<&Written>, cut: Option<&Cut>) -> Option<Values> {
-        let (view, mut upcasts, mut by_id) = (&*READ_COPY, Upcasts::default(), BTreeMap::<Uuid, Vec<ReadEvent>>::new());
-        (upcasts.since, upcasts.cut) = (cut.map(|cut| cut.before), cut.cloned());
+        let (view, mut input, mut by_id) = (&*READ_COPY, ViewInput::default(), BTreeMap::<Uuid, Vec<ReadEvent>>::new());
+        (input.since, input.cut) = (cut.map(|cut| cut.before), cut.cloned());
         events.sort_by_key(|one| one.change.mark);
         for Written { event, change, data, meta } in events {
             let (id, mark, key) = (event.id, change.mark, event.key.as_deref());
             let seen = EventView { key, kind: &event.kind, id, site: mark.site, hlc: mark.hlc, data, meta };
-            by_id.entry(id).or_default().push(ReadEvent { id, mark, reading: upcasts.read_at(view, &seen, &mark) });
+            by_id.entry(id).or_default().push(ReadEvent { id, mark, reading: input.read_at(view, &seen, &mark) });
         }
         let reverts = BTreeSet::from_iter(by_id.values().flatten().filter_map(|one| one.reverts().map(|_| one.id)));
         let counted = by_id.iter().filter_map(|(id, copies)| {

@@ -37,7 +37,7 @@ pub enum Action {
 pub fn perform<B: Backend>(site: &mut B, view: &LocalView, action: &Action) -> Result<(), B::Error> {
     site.lock_for_deleting(&view.stream)?;
     let deed = match action {
-        Action::Keep(_) if view.upcasts.kept.is_some() => return Ok(()),
+        Action::Keep(_) if view.input.kept.is_some() => return Ok(()),
         Action::Keep(id) => keep(site, view, *id).map(|()| KEPT.to_owned())?,
         Action::Discard => {
             view.kept()?.delete(site)?;

@@ -11,7 +11,7 @@
 
 use gundb_core::fold::KeptRow;
 use gundb_core::kept_state::KeptState;
-use gundb_core::upcast::Upcasts;
+use gundb_core::upcast::ViewInput;
 use gundb_core::view::{View, decode_key};
 use uuid::Uuid;
 
@@ -60,8 +60,8 @@ pub struct Kept<'a> {
 
 impl<'a> Kept<'a> {
     /// Returns None if the view, which was built with these upcasts, is not kept.
-    pub fn of(view: &'a View, upcasts: &Upcasts) -> Option<Kept<'a>> {
-        upcasts.kept.map(|id| Kept { id, view })
+    pub fn of(view: &'a View, input: &ViewInput) -> Option<Kept<'a>> {
+        input.kept.map(|id| Kept { id, view })
     }
 
     /// Returns the notes.

@@ -25,7 +25,7 @@ use std::collections::BTreeSet;
 
 use gundb_core::Dot;
 use gundb_core::health::Tool;
-use gundb_core::upcast::{Upcast, Upcasts};
+use gundb_core::upcast::{Upcast, ViewInput};
 use gundb_core::view::View;
 
 pub(crate) use action::resume;
@@ -47,18 +47,18 @@ pub struct LocalView {
     /// The rules of its query, or its filter, as they are stored.
     pub rules: Option<String>,
     /// The upcasts that it was built with, and the id of its kept state.
-    pub upcasts: Upcasts,
+    pub input: ViewInput,
 }
 
 impl LocalView {
     /// Returns the kept state, which the view must have.
     pub fn kept(&self) -> Result<Kept<'_>, KeptError> {
-        Kept::of(&self.view, &self.upcasts).ok_or_else(|| KeptError::NotKept(self.name.clone()))
+        Kept::of(&self.view, &self.input).ok_or_else(|| KeptError::NotKept(self.name.clone()))
     }
 
     /// Returns all that can change the effect of an event while the view is kept.
     fn basis(&self) -> Vec<String> {
-        self.upcasts.iter().map(Upcast::data).chain(self.rules.clone()).collect()
+        self.input.upcasts.iter().map(Upcast::data).chain(self.rules.clone()).collect()
     }
 }
 

@@ -162,7 +162,7 @@ fn read(view: &LocalView, event: &Event) -> Result<ReadEvent, KeptError> {
     let [data, meta] = &[parse(&event.data)?, parse(&event.meta)?];
     let seen = EventView { key: event.key.as_deref(), kind: &event.kind, id, site, hlc, data, meta };
     let mark = EventPosition { hlc, site, lane, seq, epoch };
-    Ok(ReadEvent { id, mark, reading: view.upcasts.read(&view.view, &seen) })
+    Ok(ReadEvent { id, mark, reading: view.input.read(&view.view, &seen) })
 }
 
 impl Kept<'_> {

@@ -103,8 +103,8 @@ impl DryRun {
         let seen =
             EventView { key, kind, id, site, hlc: Hlc::new(now_ms(), 0).unwrap_or(Hlc::MIN), data: &data, meta: &meta };
         for Reader { view, left_out, first_reason, misspellings } in &mut self.readers {
-            let reading = view.upcasts.read(&view.parsed, &seen);
-            misspellings.check(&view.parsed, &view.upcasts, &seen, &reading);
+            let reading = view.input.read(&view.parsed, &seen);
+            misspellings.check(&view.parsed, &view.input, &seen, &reading);
             if let Reading::LeftOut { error, .. } = reading {
                 if view.definition.strict {
                     return Err(invalid(format!("strict view \"{}\" cannot use the event: {error}", view.name)));

@@ -42,7 +42,9 @@ impl Edge {
             let keep = match (definitions.iter().any(|event| event.kind == TABLE_TRACKED), &target) {
                 (true, Target::Key(_)) => Keep::of_columns(&paths)?,
                 (true, Target::Ids(_)) => return Err(ForgetError::WholeRows.into()),
-                (false, _) => Keep::parse(&paths)?.with_old_forms(&writing.state.definitions.stream(&name)?.upcasts)?,
+                (false, _) => {
+                    Keep::parse(&paths)?.with_old_forms(&writing.state.definitions.stream(&name)?.input.upcasts)?
+                }
             };
             forget::forget(writing, stream, &target, &keep, uuid_v7(now_ms())?, now_ms())
         })
