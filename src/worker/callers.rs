@@ -8,7 +8,7 @@ use crate::replication::store::DatabaseStore;
 use crate::state::listeners::{self, Audience};
 use crate::state::shared::DatabaseSlot;
 use crate::worker::chore::chore;
-use crate::worker::schedule::{Chore, Pass};
+use crate::worker::pass::{Chore, Pass};
 use gundb_replication::reports::{AT_REST_MS, EVERY_MS, Reporter};
 use std::time::{Duration, Instant};
 

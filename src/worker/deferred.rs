@@ -7,7 +7,7 @@ use crate::error::{Failure, Result};
 use crate::state::deferred::DeferredWork;
 use crate::state::shared::DatabaseSlot;
 use crate::worker::event_loop::uptime_ms;
-use crate::worker::schedule::{Chore, Pass};
+use crate::worker::pass::{Chore, Pass};
 use crate::worker::transaction::transaction;
 use crate::worker::views::OutdatedViews;
 use crate::{apply, catalog, replication, view};

@@ -6,7 +6,7 @@ use crate::error::Result;
 use crate::log::{epoch, run};
 use crate::state::shared::DatabaseSlot;
 use crate::worker::chore::chore;
-use crate::worker::schedule::{Chore, Pass};
+use crate::worker::pass::{Chore, Pass};
 use gundb_core::Hlc;
 use gundb_core::epochs::hourly_before;
 use std::time::{Duration, Instant};

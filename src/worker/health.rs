@@ -8,7 +8,7 @@ use crate::replication::alerts;
 use crate::state::shared::DatabaseSlot;
 use crate::worker::child::{self, Child};
 use crate::worker::chore::chore;
-use crate::worker::schedule::{Chore, Pass};
+use crate::worker::pass::{Chore, Pass};
 use pgrx::pg_sys::{Datum, Oid};
 use std::time::{Duration, Instant};
 

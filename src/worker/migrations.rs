@@ -11,7 +11,7 @@ use crate::migration::status::{Report, State};
 use crate::state::shared::DatabaseSlot;
 use crate::worker::child::Child;
 use crate::worker::chore::chore;
-use crate::worker::schedule::{Chore, Pass};
+use crate::worker::pass::{Chore, Pass};
 use crate::worker::transaction::transaction;
 use gundb_core::retry::Backoff;
 use gundb_core::stream_name::SCHEMA_STREAM;

@@ -9,7 +9,7 @@
 //! | file | contents |
 //! |---|---|
 //! | `event_loop` | event loop: waits for the latch, the network, a timeout or a shutdown request |
-//! | `schedule` | the list of chores, and their turns |
+//! | `pass`, `schedule` | the trait of chores; the list of all of them |
 //! | `notices` | NOTIFY |
 //! | `deferred` | deferred work and its retries |
 //! | `tables` | delayed rows and blocks of keys of tracked tables |
@@ -52,6 +52,7 @@ mod migrations;
 mod migrator;
 mod notices;
 mod orphans;
+mod pass;
 mod peers;
 mod probes;
 mod reviews;
@@ -78,7 +79,8 @@ use notices::Notices;
 use peers::Peers;
 use pgrx::PgLogLevel;
 use pgrx::pg_sys::{self, Datum, Oid};
-use schedule::{Commits, Pass, Schedule};
+use pass::{Commits, Pass, Touched};
+use schedule::Schedule;
 use std::sync::atomic::{Ordering, fence};
 use std::time::{Duration, Instant};
 use transaction::transaction;
@@ -227,7 +229,7 @@ fn work(mine: &DatabaseSlot) -> Result<bool> {
             now: Instant::now(),
             commits: commits.as_ref(),
             are_peers_changed: peers_generation.replace(generation) != Some(generation),
-            touched: tables::Touched::default(),
+            touched: Touched::default(),
             peers: &mut peers,
             notices: &mut notices,
         })?;

@@ -4,7 +4,7 @@ use crate::error::Result;
 use crate::state::shared::DatabaseSlot;
 use crate::tracking::conflicts::orphans::watch::{self, Watch};
 use crate::worker::chore::chore;
-use crate::worker::schedule::{Chore, Pass};
+use crate::worker::pass::{Chore, Pass};
 use std::time::{Duration, Instant};
 
 const WHAT: &str = "look for orphans";

@@ -6,7 +6,7 @@ use crate::catalog;
 use crate::error::Result;
 use crate::state::shared::DatabaseSlot;
 use crate::worker::chore::chore;
-use crate::worker::schedule::{Chore, Pass};
+use crate::worker::pass::{Chore, Pass};
 use gundb_core::report::{PROBE_EVERY_MS, probe_after_ms};
 use std::time::{Duration, Instant};
 

@@ -4,7 +4,7 @@ use crate::error::Result;
 use crate::review::Review;
 use crate::state::shared::DatabaseSlot;
 use crate::worker::chore::chore;
-use crate::worker::schedule::{Chore, Pass};
+use crate::worker::pass::{Chore, Pass};
 use gundb_core::stream_name::SYSTEM_STREAM;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};

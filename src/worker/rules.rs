@@ -17,7 +17,7 @@ use crate::tracking::table;
 use crate::worker::child::{self, Child};
 use crate::worker::chore::chore;
 use crate::worker::event_loop;
-use crate::worker::schedule::{Chore, Pass};
+use crate::worker::pass::{Chore, Pass};
 use crate::worker::transaction::{TransactionError, transaction};
 use core::ffi::c_int;
 use gundb_core::Clock;

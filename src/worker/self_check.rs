@@ -6,7 +6,7 @@ use crate::self_check::walk::{LISTED_MAX, Progress, Walk};
 use crate::settings;
 use crate::state::shared::DatabaseSlot;
 use crate::worker::chore::chore;
-use crate::worker::schedule::{Chore, Pass};
+use crate::worker::pass::{Chore, Pass};
 use gundb_core::self_check::{FIRST_LOOK_MS, LOOK_EVERY_MS, REST};
 use pgrx::pg_sys::Oid;
 use std::time::{Duration, Instant};

@@ -19,7 +19,7 @@ use crate::tracking::scopes::gain::switch;
 use crate::tracking::table::Tracked;
 use crate::tracking::{merge, table};
 use crate::worker::chore::{chore, log_failure};
-use crate::worker::schedule::{Chore, Pass};
+use crate::worker::pass::{Chore, Pass, Touched};
 use crate::worker::transaction::transaction;
 use gundb_core::stream_name::SYSTEM_STREAM;
 use gundb_core::tracked::options::TableOptions;
@@ -74,14 +74,6 @@ pub struct KeyBlocks {
     /// The options and choices under which each table's overlaps were last counted, by stream.
     counted_under: BTreeMap<String, TableOptions>,
     touched: Touched,
-}
-
-/// The tracked tables that have got events or definitions, for the worker's other duties.
-#[derive(Default)]
-pub struct Touched {
-    pub streams: Vec<String>,
-    /// True if their options may have changed.
-    pub has_options: bool,
 }
 
 impl Chore for KeyBlocks {

@@ -12,7 +12,7 @@ use crate::state::deferred::DeferredWork;
 use crate::state::shared;
 use crate::state::shared::DatabaseSlot;
 use crate::worker::chore::chore;
-use crate::worker::schedule::{Chore, Pass};
+use crate::worker::pass::{Chore, Pass};
 use gundb_core::StreamId;
 use gundb_site::cutting::{Cutter, Cutting};
 use gundb_site::{Duty, Host, Outcome, Pace, Step};

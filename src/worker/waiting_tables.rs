@@ -7,7 +7,7 @@ use crate::error::Result;
 use crate::state::shared::DatabaseSlot;
 use crate::tracking::declare::schema::waiting::{Refusals, in_order, try_to_track};
 use crate::worker::chore::chore;
-use crate::worker::schedule::{Chore, Pass};
+use crate::worker::pass::{Chore, Pass};
 use pgrx::pg_sys::Oid;
 use std::time::{Duration, Instant};
 
