@@ -14,8 +14,8 @@ use crate::pg::subtransaction::Subtransaction;
 use crate::state::deferred::DeferredWork;
 use crate::state::transaction;
 use gundb_core::apply::{Fresh, Judging, Refusal, Verdict, Wait, Waiter};
+use gundb_core::definitions::TABLE_TRACKED;
 use gundb_core::stream_name::SYSTEM_STREAM;
-use gundb_core::tracked::TABLE_TRACKED;
 use gundb_core::{Dot, Event, Hlc, StreamId, StreamName, Transaction, TransactionId};
 use std::collections::{BTreeMap, BTreeSet};
 

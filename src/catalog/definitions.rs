@@ -5,13 +5,14 @@ use crate::catalog::{Feature, QualifiedName, StreamKind, StreamTable, create_str
 use crate::error::{Error, Result, state};
 use crate::pg::boundary::stop_reason;
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
+use gundb_core::definitions::SITE_NAMED;
 use gundb_core::definitions::{self, EVENT_DEFINED, STREAM_DECLARED};
 use gundb_core::retry::RETRY_PAUSE_MAX;
 use gundb_core::schema::Schema;
 use gundb_core::stream_name::{SYSTEM_STREAM, system_stream};
 use gundb_core::view_warnings::TypeSchemas;
 use gundb_core::{SiteId, StreamId};
-use gundb_site::definitions::{Author, EventType, EventTypes, SITE_NAMED, SiteNames};
+use gundb_site::definitions::{Author, EventType, EventTypes, SiteNames};
 use pgrx::pg_sys::Oid;
 use std::collections::{BTreeSet, HashMap};
 use uuid::Uuid;

@@ -2,7 +2,6 @@
 
 use crate::error::{Error, Result, internal, state};
 use crate::pg::spi::{self, Mode};
-use crate::pg::wal;
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::cell::Cell;
 use std::ffi::{CStr, CString};
@@ -150,12 +149,6 @@ pub fn has_function(name: &CStr) -> bool {
         pg_sys::ReleaseCatCacheList(list);
         exists
     }
-}
-
-/// Runs `read`, a query of gundb's unlogged tables, as the extension's owner. A standby cannot read them, so there they
-/// count as empty.
-pub(super) fn read_unlogged<T: Default>(read: impl FnOnce() -> Result<T>) -> Result<T> {
-    if wal::is_in_recovery() { Ok(T::default()) } else { spi::as_owner(read) }
 }
 
 /// Returns the role that owns the extension.

@@ -4,7 +4,7 @@ use crate::catalog::query::Query;
 use crate::catalog::{Feature, set_trust_note, trust_notes};
 use crate::error::Result;
 use crate::pg::spi::{Mode, Row, arg};
-use gundb_core::migration::SCHEMA_REPORTED;
+use gundb_core::definitions::SCHEMA_REPORTED;
 use gundb_core::{Clock, Hlc, SiteId};
 
 /// Start of the names of the notes about consumers whose work may have come back.

@@ -10,7 +10,7 @@ use gundb_core::stream_name::group_of;
 use pgrx::pg_sys::{self, Oid};
 use std::collections::BTreeSet;
 
-pub use gundb_core::tracked::{SCOPES_KEY, SCOPES_LISTED, TABLE_SCOPED};
+pub use gundb_core::tracked::SCOPES_KEY;
 
 /// A tracked table, or only one of its scopes.
 #[derive(Clone, Copy)]

@@ -5,7 +5,8 @@ use crate::catalog::definitions::define;
 use crate::catalog::query::Query;
 use crate::error::Result;
 use crate::pg::spi::{Mode, Row, arg};
-use gundb_core::view::shared::{SharedView, SharedViews, VIEW_DEFINED};
+use gundb_core::definitions::VIEW_DEFINED;
+use gundb_core::view::shared::{SharedView, SharedViews};
 use pgrx::pg_sys::{self, Oid};
 
 /// A row of `gundb.view_share`.

@@ -5,8 +5,7 @@ use crate::catalog::tracked_schemas::IS_PLAIN_TABLE;
 use crate::catalog::{Feature, epoch_clock};
 use crate::error::Result;
 use crate::pg::spi::{Mode, Row, arg};
-use gundb_core::tracked::TABLE_TRACKED;
-use gundb_core::tracked::schema::SCHEMA_TRACKED;
+use gundb_core::definitions::{SCHEMA_TRACKED, TABLE_TRACKED};
 use gundb_core::{Clock, SiteId};
 use pgrx::pg_sys::Oid;
 

@@ -6,7 +6,8 @@ use crate::catalog::{Feature, text_array_arg};
 use crate::error::Result;
 use crate::pg::spi::{self, Mode, arg};
 use gundb_core::StreamId;
-use gundb_core::upcast::{DEFINITION_TYPES, UPCAST_DEFINED, Upcast, Upcasts, ViewInput};
+use gundb_core::definitions::UPCAST_DEFINED;
+use gundb_core::upcast::{DEFINITION_TYPES, Upcast, Upcasts, ViewInput};
 use pgrx::pg_sys::Oid;
 
 /// Returns the upcasts that this site and trusted sites have defined for a stream, as of now.

@@ -7,6 +7,7 @@ use crate::forget::log::DatabaseLog;
 use crate::tracking::past::forget::{texts_of, tracked_by};
 use crate::tracking::table::part::own_stream;
 use crate::tracking::table::{Part, Tracked};
+use gundb_core::definitions::{DefinitionType, ORDER_LIMITED};
 use gundb_core::forget::{self, Record, Target};
 use gundb_core::log::Log;
 use gundb_core::tracked::{DELETED, PAIRED, other_half};
@@ -15,9 +16,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use uuid::Uuid;
 
-/// The type and the key of the definitions that limit an order to one scope.
-const ORDER_LIMITED: &str = "OrderLimited";
-const ORDERS_KEY: &str = "orders/";
+const ORDERS_KEY: &str = DefinitionType::OrderLimited.key_prefix();
 
 /// The events of a row under a former key in another scope.
 pub struct FormerPlace {

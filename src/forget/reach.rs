@@ -14,6 +14,7 @@ use crate::tracking::past::untracked_tables;
 use crate::tracking::table::Tracked;
 use crate::tracking::table::text_settings::Settings;
 use crate::view::table::ViewTable;
+use gundb_core::definitions::TABLE_SCOPED;
 use gundb_core::forget::{self, EVENTS_MAX, ForgetError, Record, Target};
 use gundb_core::log::Log;
 use gundb_core::stream_name::is_permanent;
@@ -96,7 +97,7 @@ impl Reach {
         let (log, _settings) = (DatabaseLog::for_reading()?, Settings::pin());
         let (mut reach, mut roots) = (Reach::default(), Vec::new());
         let is_chosen = names.is_some();
-        let (streams, scoped) = (streams(names)?, catalog::defined_keys(catalog::TABLE_SCOPED)?);
+        let (streams, scoped) = (streams(names)?, catalog::defined_keys(TABLE_SCOPED)?);
         for stream in &streams {
             tracking::declare::refusal::refuse_stranger(stream.table)?;
             let divided = if scoped.contains(&stream.name) { table_of_stream(&stream.name)? } else { None };

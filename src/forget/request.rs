@@ -18,6 +18,7 @@ use crate::pg::{datum, random, spi};
 use crate::replication::keyring;
 use crate::view::table::ViewTable;
 use crate::{sql_function, tracking, view};
+use gundb_core::definitions::TABLE_SCOPED;
 use gundb_core::forget::{self, Decision, ForgetError, Forgotten, Keep, Orders, Request, Target};
 use gundb_core::log::Log;
 use gundb_core::quantity;
@@ -224,7 +225,7 @@ fn old_streams_of(call: Call) -> Result<Vec<String>> {
 
 /// Returns the orders for a key of a table: one in each scope that has it. Any other stream takes the order itself.
 fn in_scopes(table: StreamTable, target: Target) -> Result<Vec<(StreamTable, Target)>> {
-    let is_scoped = !catalog::table_definitions(&table.name, &[catalog::TABLE_SCOPED])?.is_empty();
+    let is_scoped = !catalog::table_definitions(&table.name, &[TABLE_SCOPED])?.is_empty();
     let tracked = if is_scoped { table_of_stream(&table.name)?.filter(|it| it.is_divided()) } else { None };
     let (Target::Key(key), Some(tracked)) = (&target, tracked) else {
         return Ok(vec![(table, target)]);

@@ -6,7 +6,7 @@ use crate::pg::{advisory, spi};
 use crate::replication::keyring;
 use crate::tracking::declare::schema::rules::Rules;
 use gundb_core::SiteId;
-use gundb_core::tracked::schema::SCHEMA_TRACKED;
+use gundb_core::definitions::SCHEMA_TRACKED;
 use uuid::Uuid;
 
 /// Waits for all other transactions that change this site's position, or whom it follows.

@@ -4,6 +4,7 @@ use crate::catalog::{self, Grant, Peer};
 use crate::error::Result;
 use crate::pg::boundary;
 use crate::replication::keyring;
+use gundb_core::phrases::GETS_ALL_SCOPES;
 use gundb_core::sync::filter::Filter;
 use gundb_trust::rights::{Holder, Rights, RightsChange};
 
@@ -59,6 +60,6 @@ pub fn warn_if_widened(name: &str, before: &[String], now: &[String]) -> Result<
     else {
         return Ok(());
     };
-    let message = format!("{name} now gets ALL scopes ({group}/*), that is the rows of every site");
+    let message = format!("{name} now {GETS_ALL_SCOPES} ({group}/*), that is the rows of every site");
     boundary::warning_with_hint(message, "To give it only its own, set push and pull to {*, !*/*, */VALUE}.")
 }

@@ -30,6 +30,7 @@ use gundb_core::copy_detection::Location;
 use gundb_core::forget::{Request, UpkeepInput};
 use gundb_core::log::NewEvent;
 use gundb_core::members::{Members, Statement};
+use gundb_core::phrases::{ADD_SHRINK_VIEWS, CALL_KEEP_VIEW};
 use gundb_core::retention::{Removal, RetentionError};
 use gundb_core::stream_name::SYSTEM_STREAM;
 use gundb_core::sync::filter::Filter;
@@ -57,14 +58,16 @@ impl From<RetentionError> for Failure {
     fn from(error: RetentionError) -> Failure {
         let (sqlstate, hint) = match error {
             RetentionError::Definitions => (state::WRONG_OBJECT, None),
-            RetentionError::Keep | RetentionError::Itself => (state::INVALID_PARAMETER, error.hint()),
+            RetentionError::Keep | RetentionError::Itself => {
+                (state::INVALID_PARAMETER, error.hint().map(str::to_owned))
+            }
             RetentionError::Views(_) => (
                 state::WRONG_STATE,
-                Some(
-                    "If that is what you want, add shrink_views => true. To keep a view's old rows, call gundb.keep_view first.",
-                ),
+                Some(format!(
+                    "If that is what you want, {ADD_SHRINK_VIEWS}. To keep a view's old rows, {CALL_KEEP_VIEW} first."
+                )),
             ),
-            _ => (state::WRONG_STATE, error.hint()),
+            _ => (state::WRONG_STATE, error.hint().map(str::to_owned)),
         };
         let action =
             if matches!(error, RetentionError::Obtainable(_)) { "accept the gap" } else { "set the retention" };

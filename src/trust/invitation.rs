@@ -15,6 +15,7 @@ use crate::settings;
 use crate::sql_function;
 use crate::state::transaction;
 use crate::trust::scopes;
+use gundb_core::definitions::TABLE_SCOPED;
 use gundb_core::limits::NAME_BYTES_MAX;
 use gundb_transport::url::{PeerUrl, with_user, with_user_of};
 use gundb_trust::{Code, Denial, Expected, Invitation, Invite, Joining, Namesake, Terms, password_verifier};
@@ -67,7 +68,7 @@ fn invite(mut terms: Terms, address: Option<String>, valid_ms: Option<u64>) -> R
     }
     if terms.pull.iter().any(|pattern| pattern == "!*/*")
         && !catalog::tracked_tables()?.is_empty()
-        && catalog::defined_keys(catalog::TABLE_SCOPED)?.is_empty()
+        && catalog::defined_keys(TABLE_SCOPED)?.is_empty()
     {
         let hint = "Tables get scopes from the option scope of gundb.track_schema().";
         crate::pg::boundary::warning_with_hint(format!("no table has scopes, so {} gets all rows", terms.name), hint)?;

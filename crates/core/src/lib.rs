@@ -13,6 +13,8 @@
 //! | [`as_text`] | serde for values that have a text form |
 //! | [`limits`] | limits and name rules that every site applies |
 //! | [`retry`] | delays before something is tried again |
+//! | [`definitions`] | the types of the system stream, and whose word counts for each |
+//! | [`phrases`] | parts of messages by which the program recognises them |
 //! | [`id`] | site, stream, run, lane, seq, dot |
 //! | [`hlc`] | hybrid logical clock |
 //! | `bytes` | encoding and decoding of numbers and texts |
@@ -105,6 +107,7 @@ pub mod milliseconds;
 pub mod order;
 pub mod page;
 pub mod path;
+pub mod phrases;
 pub mod quantity;
 pub mod record;
 pub mod report;
@@ -140,7 +143,7 @@ pub use order::{Cycle, causal_sort};
 pub use page::{LaneIndex, LaneKey, Merge, Placed, Row, Segment, Step, SupplyError};
 pub use quantity::quantity;
 pub use schema::{CheckError, Schema, SchemaError};
-pub use stream_name::{STREAM_DECLARED, StreamName, StreamNameError};
+pub use stream_name::{StreamName, StreamNameError};
 pub use suggest::similar;
 
 // Name up to version 0.3.4.

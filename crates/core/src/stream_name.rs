@@ -7,6 +7,7 @@ use std::fmt;
 use std::str::FromStr;
 use std::sync::LazyLock;
 
+use crate::definitions::STREAM_DECLARED;
 use crate::event::Event;
 use crate::id::StreamId;
 
@@ -15,9 +16,6 @@ pub const SYSTEM_STREAM: &str = "gundb";
 
 /// The stream of a schema's dumps and steps. Unlike the system stream, filters can leave it out.
 pub const SCHEMA_STREAM: &str = "gundb_schema";
-
-/// Type of the events in the system stream that declare a stream. Their key is the stream's name.
-pub const STREAM_DECLARED: &str = "StreamDeclared";
 
 /// A parsed stream name. Two names mean the same stream exactly if their bytes are equal.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]

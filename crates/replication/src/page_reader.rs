@@ -10,9 +10,10 @@ use crate::holes::PageHoles;
 use crate::replication_set::{Page, PageFilter, Query, Range, ReplicationSet};
 use crate::session::sender::bytes_of;
 use crate::{Coordinates, Snapshot, StoreError};
+use gundb_core::definitions::STREAM_DECLARED;
 use gundb_core::page::{LaneIndex, Merge, Placed, Row, Step};
 use gundb_core::stream_name::system_stream;
-use gundb_core::{Clock, Dot, Epoch, Event, LaneKey, Run, STREAM_DECLARED, Seq, SiteId, Transaction, TransactionId};
+use gundb_core::{Clock, Dot, Epoch, Event, LaneKey, Run, Seq, SiteId, Transaction, TransactionId};
 
 /// A lane's chunk is at least this fraction of a page, however many lanes there are.
 const CHUNKS_MAX: usize = 16;

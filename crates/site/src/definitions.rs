@@ -5,17 +5,14 @@
 
 use std::collections::BTreeMap;
 
+use gundb_core::definitions::{EVENT_DEFINED, STREAM_DECLARED};
 use gundb_core::json::Object;
 use gundb_core::log::Log;
 use gundb_core::retention::RetainedLog;
 use gundb_core::stream_name::system_stream;
-use gundb_core::{Event, Json, Limits, STREAM_DECLARED, SiteId};
+use gundb_core::{Event, Json, Limits, SiteId};
 use serde::de::DeserializeOwned;
 
-/// Type of the events that define an event type.
-pub const EVENT_DEFINED: &str = "EventDefined";
-/// Type of the events that name a site. Their key is its id.
-pub const SITE_NAMED: &str = "SiteNamed";
 /// The highest version that counts. Every site can store it, and the next one, as an integer.
 const VERSION_MAX: u32 = 999_999_999;
 

@@ -1,11 +1,12 @@
 //! Views that show the rows of a tracked table, and lack what ADD COLUMN gave to its old rows. No event has that value.
 
+use gundb_core::definitions::TABLE_TRACKED;
 use gundb_core::fold::Fold;
 use gundb_core::health::{Code, Problem};
 use gundb_core::path::{PathSegment, Root};
 use gundb_core::retention::RetainedLog;
 use gundb_core::stream_name::system_stream;
-use gundb_core::tracked::{ADD, INSERTED, Layout, TABLE_TRACKED};
+use gundb_core::tracked::{ADD, INSERTED, Layout};
 use gundb_core::view::{Column, Literal, Source, Test, View};
 use gundb_core::{Dot, Event, Hlc, StreamId};
 

@@ -2,10 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use gundb_core::definitions::{SCOPES_LISTED, TABLE_SCOPED, TABLE_TRACKED};
+use gundb_core::phrases::GETS_ALL_SCOPES;
 use gundb_core::retention::RetainedLog;
 use gundb_core::sync::filter::Filter;
 use gundb_core::tracked::scope::{self, ScopeType};
-use gundb_core::tracked::{Layout, SCOPES_KEY, SCOPES_LISTED, TABLE_SCOPED, TABLE_TRACKED};
+use gundb_core::tracked::{Layout, SCOPES_KEY};
 use gundb_core::{SiteId, StreamId};
 use gundb_trust::{Denial, Terms};
 use serde::Deserialize;
@@ -125,7 +127,7 @@ impl Groups {
         if !whole.is_empty() && !is_asked {
             let hint = "To give it only its own, invite it again with --scope VALUE, or with the patterns \
                         {*, !*/*, */VALUE} for push and pull.";
-            let message = format!("{name} gets ALL scopes ({}), that is the rows of every site", whole.join(", "));
+            let message = format!("{name} {GETS_ALL_SCOPES} ({}), that is the rows of every site", whole.join(", "));
             return vec![Remark::Warning(message, hint)];
         }
         let gets = |value: &&str| groups.iter().any(|group| pull.matches(&format!("{group}/{value}")));

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use gundb_core::{STREAM_DECLARED, SiteId};
-use gundb_site::definitions::{Author, EVENT_DEFINED, EventType, EventTypes, SiteNames};
+use gundb_core::SiteId;
+use gundb_core::definitions::{EVENT_DEFINED, STREAM_DECLARED};
+use gundb_site::definitions::{Author, EventType, EventTypes, SiteNames};
 use uuid::Uuid;
 
 fn defined(all: &[(&str, &str)]) -> EventTypes {

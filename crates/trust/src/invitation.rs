@@ -10,7 +10,9 @@ use std::num::NonZeroU32;
 
 use data_encoding::BASE64;
 use gundb_core::SiteId;
+use gundb_core::definitions::{INVITATION_WITHDRAWN, SITE_ADMITTED};
 use gundb_core::milliseconds::DAY_MS;
+use gundb_core::phrases::ADMITTED_ALREADY;
 use gundb_core::sync::filter::Filter;
 use gundb_core::timestamp::Micros;
 use ring::{digest, hmac, pbkdf2};
@@ -20,7 +22,7 @@ use crate::code::own_password;
 use crate::credentials::Request;
 use crate::keyring::json;
 use crate::own::{Secrets, secrets, shown};
-use crate::register::{ADMITTED, Admission, CODE_WITHDRAWN, Known, Register, WithdrawnCode, site_of_peer};
+use crate::register::{Admission, Known, Register, WithdrawnCode, site_of_peer};
 use crate::rights::unused_code;
 use crate::signatures::policy;
 use crate::{Change, Code, Decided, Denial, Invite, Key, Keyring, Secret, own_keys};
@@ -155,7 +157,7 @@ pub struct Namesake {
 /// Returns the sites that were admitted under a name, and are not revoked.
 pub fn namesakes<K: Keyring>(keyring: &K, name: &str) -> Result<Vec<Namesake>, K::Error> {
     let sites = Register::read(keyring)?.invited().remove(name).unwrap_or_default();
-    let warning = format!("site \"{name}\" is admitted already, and stays so if another device joins with this code");
+    let warning = format!("site \"{name}\" {ADMITTED_ALREADY}, and stays so if another device joins with this code");
     Ok(sites.into_iter().map(|site| Namesake { site, warning: warning.clone() }).collect())
 }
 
@@ -167,7 +169,7 @@ pub(crate) fn withdraw_code<K: Keyring>(keyring: &K, register: &Register, name: 
             && register.admitted().all(|one| one.data.invitation != code.key.fingerprint())
     };
     let Some(code) = keyring.invitation_for(name)?.filter(is_open) else { return Ok(Vec::new()) };
-    let event = Change::Define(CODE_WITHDRAWN, json(&WithdrawnCode { invitation: code.key.fingerprint() }));
+    let event = Change::Define(INVITATION_WITHDRAWN, json(&WithdrawnCode { invitation: code.key.fingerprint() }));
     let login = code.role.clone().map(|role| Change::Login { role, is_allowed: false });
     Ok([event, Change::Invite(Invitation { expires_ms: 0, ..code })].into_iter().chain(login).collect())
 }
@@ -330,7 +332,7 @@ pub(crate) fn enrol<K: Keyring>(
         return Ok(Err(Denial::denied(format!("the code is for \"{}\", not for site \"{name}\"", terms.name))));
     }
     let admission = Admission { site, key: *key, invitation: fingerprint, has_always_signed, terms: terms.clone() };
-    let mut changes = vec![Change::Define(ADMITTED, json(&admission))];
+    let mut changes = vec![Change::Define(SITE_ADMITTED, json(&admission))];
     if let Some(role) = role {
         if !is_verifier(&request.verifier) {
             return Ok(Err(Denial::denied("the request to join has no new password")));

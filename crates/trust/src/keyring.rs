@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use gundb_core::definitions::DefinitionType;
 use gundb_core::log::NewEvent;
 use gundb_core::sync::filter::Filter;
 use gundb_core::{Clock, Dot, Event, SiteId, StreamId};
@@ -13,7 +14,7 @@ use crate::rights::RightsChange;
 use crate::{Denial, Fingerprint, Invitation};
 
 /// Key of admissions and revocations in the system stream.
-pub const DEFINITIONS_KEY: &str = "trust/";
+pub const DEFINITIONS_KEY: &str = DefinitionType::SiteAdmitted.key_prefix();
 
 /// Name of the note with the setting `require_signatures`, at a site that has no other place for it.
 pub(crate) const REQUIRE_SIGNATURES: &str = "require-signatures";

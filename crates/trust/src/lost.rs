@@ -9,12 +9,13 @@
 //! named it, and only until those that it had shown by then have arrived.
 
 use data_encoding::HEXLOWER;
+use gundb_core::definitions::RIGHTS_CHANGED;
 use gundb_core::{Clock, SiteId, as_text};
 use serde::{Deserialize, Serialize};
 
 use crate::keyring::{json, parse, read_note};
 use crate::register::{Register, site_of_peer};
-use crate::rights::{RIGHTS_CHANGED, unapplied};
+use crate::rights::unapplied;
 use crate::signatures::Author;
 use crate::{Change, Decided, Denial, Keyring, arrears};
 use gundb_core::stream_name::system_stream;

@@ -10,21 +10,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gundb_core::definitions::{
+    INVITATION_WITHDRAWN, REVOCATION_HEARD, REVOCATION_WITHDRAWN, RIGHTS_CHANGED, SITE_ADMITTED, SITE_REVOKED,
+};
 use gundb_core::retention::Keeper;
 use gundb_core::{Clock, Dot, Event, Hlc, SiteId, as_text};
 use serde::{Deserialize, Serialize};
 
 use crate::keyring::{json, parse, peer_note, read_note};
 use crate::own::Secrets;
-use crate::rights::{RIGHTS_CHANGED, RightsChange, present_terms};
+use crate::rights::{RightsChange, present_terms};
 use crate::signatures::policy::PeerSigning;
 use crate::{Change, Denial, DenialKind, Expected, Fingerprint, Key, Keyring, Terms};
 
-pub(crate) const ADMITTED: &str = "SiteAdmitted";
-pub(crate) const REVOKED: &str = "SiteRevoked";
-pub(crate) const HEARD: &str = "RevocationHeard";
-pub(crate) const WITHDRAWN: &str = "RevocationWithdrawn";
-pub(crate) const CODE_WITHDRAWN: &str = "InvitationWithdrawn";
 const KNOWN: &str = "site/";
 
 /// This site's note about a site that it has met, or about itself.
@@ -180,10 +178,10 @@ impl Register {
         let mut register = Register {
             own: keyring.site(),
             known,
-            admissions: of_type(&events, ADMITTED),
+            admissions: of_type(&events, SITE_ADMITTED),
             revocations: Vec::new(),
             withdrawn: Vec::new(),
-            heard: of_type(&events, HEARD),
+            heard: of_type(&events, REVOCATION_HEARD),
             withdrawn_codes: Vec::new(),
             rights: Vec::new(),
         };
@@ -193,10 +191,11 @@ impl Register {
         for Defined { data, .. } in register.admissions.iter_mut().filter(|_| !register.rights.is_empty()) {
             data.terms = present_terms(&register.rights, data.invitation, data.terms.clone());
         }
-        let codes = of_type::<WithdrawnCode>(&events, CODE_WITHDRAWN).into_iter();
+        let codes = of_type::<WithdrawnCode>(&events, INVITATION_WITHDRAWN).into_iter();
         register.withdrawn_codes =
             codes.filter(|code| register.is_self(code.dot.site)).map(|code| code.data.invitation).collect();
-        let (mut revocations, withdrawals) = (of_type::<Revoked>(&events, REVOKED), of_type(&events, WITHDRAWN));
+        let (mut revocations, withdrawals) =
+            (of_type::<Revoked>(&events, SITE_REVOKED), of_type(&events, REVOCATION_WITHDRAWN));
         // Otherwise a thief could name his own events.
         revocations.retain(|revocation| revocation.dot.site != revocation.data.site);
         // Each step leaves out what those wrote afterwards that the step before has found revoked. Sites that a thief

@@ -5,13 +5,14 @@
 use std::collections::BTreeSet;
 
 use gundb_core::bundle::{WireLimits, decode_bundle};
+use gundb_core::definitions::{REVOCATION_HEARD, REVOCATION_WITHDRAWN, SITE_REVOKED};
 use gundb_core::forget::{Progress, Record};
 use gundb_core::{Clock, Dot, Event, Hlc, SiteId};
 
 use crate::admission::GRANT;
 use crate::invitation::withdraw_code;
 use crate::keyring::json;
-use crate::register::{Defined, HEARD, REVOKED, Reference, Register, Revoked, WITHDRAWN};
+use crate::register::{Defined, Reference, Register, Revoked};
 use crate::{Change, Decided, Denial, Keyring};
 
 /// A revocation as people see it.
@@ -33,7 +34,7 @@ pub struct Listed {
 
 /// Returns true if an event of the system stream is a revocation.
 pub fn is_revocation(event: &Event) -> bool {
-    event.kind == REVOKED
+    event.kind == SITE_REVOKED
 }
 
 /// Revokes a site, and withdraws the open code for the name. Returns false if this site has done so already.
@@ -58,7 +59,7 @@ pub fn revoke<K: Keyring>(keyring: &K, name: &str) -> Decided<bool, K> {
     };
     let ways = register.known.get(&site).into_iter().flat_map(|known| &known.ways);
     let grants = ways.filter(|way| way.starts_with(GRANT)).cloned().collect();
-    changes.push(Change::Define(REVOKED, json(&Revoked { site, holds, grants })));
+    changes.push(Change::Define(SITE_REVOKED, json(&Revoked { site, holds, grants })));
     changes.extend(register.role_of(keyring, site)?.map(|role| Change::Login { role, is_allowed: false }));
     Ok((true, changes))
 }
@@ -76,7 +77,7 @@ pub fn withdraw<K: Keyring>(keyring: &K, name: &str) -> Decided<Vec<String>, K> 
             .fold(denial, |denial, other| denial.hint(format!("Take it back at \"{other}\".")))
             .into());
     }
-    let withdrawals = own.iter().map(|revocation| refer(WITHDRAWN, revocation));
+    let withdrawals = own.iter().map(|revocation| refer(REVOCATION_WITHDRAWN, revocation));
     let login = register.role_of(keyring, site)?.map(|role| Change::Login { role, is_allowed: true });
     Ok((others, withdrawals.chain(login).collect()))
 }
@@ -92,7 +93,7 @@ pub fn acknowledge<K: Keyring>(keyring: &K) -> Decided<(), K> {
         let is_own = [revocation.dot.site, revocation.data.site].contains(&register.own);
         revocation.counts && !is_own && !register.who_heard(revocation.dot).any(|site| site == register.own)
     };
-    Ok(((), register.revocations.iter().filter(is_new).map(|revocation| refer(HEARD, revocation)).collect()))
+    Ok(((), register.revocations.iter().filter(is_new).map(|revocation| refer(REVOCATION_HEARD, revocation)).collect()))
 }
 
 /// Takes the trust from orders to forget that are revoked events, so that they destroy nothing without approval.

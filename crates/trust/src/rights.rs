@@ -8,14 +8,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gundb_core::definitions::RIGHTS_CHANGED;
 use gundb_core::{Event, SiteId};
 use serde::{Deserialize, Serialize};
 
 use crate::keyring::{json, read_note};
 use crate::register::Register;
 use crate::{Change, Decided, Fingerprint, Invitation, Keyring, Terms};
-
-pub(crate) const RIGHTS_CHANGED: &str = "RightsChanged";
 
 /// Returns true if an event of the system stream is a change of rights.
 pub fn is_change(event: &Event) -> bool {

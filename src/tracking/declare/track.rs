@@ -38,6 +38,7 @@ use crate::types::stream_name;
 use crate::view::build::clock_of;
 use crate::view::lock;
 use crate::view::online_build::with_stream;
+use gundb_core::definitions::TABLE_SCOPED;
 use gundb_core::tracked::{FirstStep, Layouts};
 use gundb_core::{SiteId, StreamId, quantity};
 use pgrx::PgLogLevel;
@@ -269,7 +270,7 @@ fn again(table: Oid, stream_table: Oid, options: &Options) -> Result<Tracked> {
     let origin = first.or(declarations.origin).map_or_else(run::site, Ok)?;
     let is_new_origin = Some(origin) != declarations.origin && catalog::Feature::SharedTables.is_installed();
     if is_new_origin && (first.is_some() || has_events_of_others(&before, &own_sites()?)?) {
-        if !catalog::table_definitions(&before.stream, &[catalog::TABLE_SCOPED])?.is_empty() {
+        if !catalog::table_definitions(&before.stream, &[TABLE_SCOPED])?.is_empty() {
             let hint = "Make a new site of this one, and copy its rows there.";
             let message = format!("table {label} was begun separately, and cannot be united with one that has scopes");
             return Err(Error::new(state::BEGUN_APART, message).hint(hint).into());

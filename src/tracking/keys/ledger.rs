@@ -7,18 +7,13 @@ use crate::pg::spi;
 use crate::tracking::declare::options::definitions;
 use crate::tracking::table;
 use gundb_core::SiteId;
+use gundb_core::definitions::{KEYS_CLAIMED, KEYS_GIVEN, KEYS_INTERLEAVED, KEYS_REQUESTED, KEYS_SPENT};
 use gundb_core::tracked::key_blocks::{Block, Entry, Ledger};
 use gundb_core::tracked::key_entries::{StoredEntry, ledger_of_entries};
 use gundb_core::tracked::numbering::{Interleaving, Stride};
 use gundb_core::tracked::own_keys::{SequenceState, SharedSequence, own_stride};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
-
-pub const CLAIMED: &str = "KeysClaimed";
-pub const REQUESTED: &str = "KeysRequested";
-pub const GIVEN: &str = "KeysGiven";
-pub const SPENT: &str = "KeysSpent";
-pub const INTERLEAVED: &str = "KeysInterleaved";
 
 /// The data of an entry.
 #[derive(Serialize, Deserialize)]
@@ -32,7 +27,7 @@ struct Data {
     keys: Option<(i64, i64)>,
 }
 
-/// The data of [`INTERLEAVED`].
+/// The data of [`KEYS_INTERLEAVED`].
 #[derive(Serialize, Deserialize)]
 struct Interleaved {
     origin: Option<Uuid>,
@@ -107,16 +102,17 @@ fn read_with_schema(name: &str, origin: Option<Uuid>) -> Result<(Ledger, Option<
         let data = definition.data::<Data>().filter(|data| data.origin == origin)?;
         let block = data.keys.map(|(first, last)| Block { first, last });
         let entry = match definition.kind.as_str() {
-            CLAIMED => Entry::Claim(block?),
-            REQUESTED => Entry::Request,
-            GIVEN => Entry::Gift(SiteId(data.to?), block?),
+            KEYS_CLAIMED => Entry::Claim(block?),
+            KEYS_REQUESTED => Entry::Request,
+            KEYS_GIVEN => Entry::Gift(SiteId(data.to?), block?),
             _ => Entry::Spent(block?),
         };
         let TableDefinition { site, hlc, is_trusted, .. } = definition;
         Some(StoredEntry { site, at_ms: hlc.millis(), entry, is_trusted, had_no_keys: block.is_none() })
     };
-    let mut all = definitions::standing(name, &[CLAIMED, REQUESTED, GIVEN, SPENT, INTERLEAVED])?;
-    let interleavings = Vec::from_iter(all.extract_if(.., |one| one.kind == INTERLEAVED));
+    let mut all =
+        definitions::standing(name, &[KEYS_CLAIMED, KEYS_REQUESTED, KEYS_GIVEN, KEYS_SPENT, KEYS_INTERLEAVED])?;
+    let interleavings = Vec::from_iter(all.extract_if(.., |one| one.kind == KEYS_INTERLEAVED));
     let mut ledger = ledger_of_entries(all.into_iter().filter_map(entry).collect(), origin.map(SiteId));
     for definition in interleavings {
         let Some(data) = definition.data::<Interleaved>().filter(|data| data.origin == origin) else { continue };
@@ -154,7 +150,7 @@ impl Keys {
         if self.ledger.interleaving().is_none() {
             return Ok(());
         }
-        definitions::take_back(&self.name, &[SPENT, INTERLEAVED])?;
+        definitions::take_back(&self.name, &[KEYS_SPENT, KEYS_INTERLEAVED])?;
         self.sequence.stride = None;
         self.sequence.count_by(1)?;
         self.sequence.release()
@@ -204,10 +200,10 @@ impl SharedSequence for Keys {
 
     fn append(&mut self, site: SiteId, entry: Entry) -> Result<()> {
         let (kind, to, block) = match entry {
-            Entry::Claim(block) => (CLAIMED, None, Some(block)),
-            Entry::Request => (REQUESTED, None, self.ledger.blocks(site).last().copied()),
-            Entry::Gift(to, block) => (GIVEN, Some(to.0), Some(block)),
-            Entry::Spent(block) => (SPENT, None, Some(block)),
+            Entry::Claim(block) => (KEYS_CLAIMED, None, Some(block)),
+            Entry::Request => (KEYS_REQUESTED, None, self.ledger.blocks(site).last().copied()),
+            Entry::Gift(to, block) => (KEYS_GIVEN, Some(to.0), Some(block)),
+            Entry::Spent(block) => (KEYS_SPENT, None, Some(block)),
         };
         self.ledger.record(site, run::now_ms(), entry);
         let keys = block.map(|block| (block.first, block.last));
@@ -220,7 +216,7 @@ impl SharedSequence for Keys {
         self.schema = Some(schema.to_owned());
         let keys = if keys.is_from_one { Turns::KeysFromOne(keys) } else { Turns::Keys(keys) };
         let data = Interleaved { origin: self.origin, schema: schema.to_owned(), keys };
-        catalog::define_for_table(INTERLEAVED, &self.name, &data)
+        catalog::define_for_table(KEYS_INTERLEAVED, &self.name, &data)
     }
 
     fn hold(&mut self) -> Result<()> {

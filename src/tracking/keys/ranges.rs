@@ -6,10 +6,11 @@
 use crate::catalog::{self, QualifiedName, SchemaSequence, Sequence};
 use crate::error::{Error, Result, state};
 use crate::pg::spi;
-use crate::tracking::declare::options::definitions::{self, SCHEMA_OPTIONS};
+use crate::tracking::declare::options::definitions;
 use crate::tracking::keys::default_sequences::Draw;
 use crate::tracking::keys::own_keys;
 use crate::tracking::table::declarations::own_sites;
+use gundb_core::definitions::{SCHEMA_OPTIONS_SET, SEQUENCE_DECLARED};
 use gundb_core::sync::filter::Filter;
 use gundb_core::tracked::key_blocks::Block;
 use gundb_core::tracked::numbering::Range;
@@ -18,8 +19,6 @@ use gundb_core::tracked::schema::is_skipped;
 use pgrx::pg_sys::Oid;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-
-const SEQUENCE_DECLARED: &str = "SequenceDeclared";
 
 /// The data of [`SEQUENCE_DECLARED`], by which a site says that it has a sequence.
 #[derive(Serialize, Deserialize)]
@@ -150,7 +149,10 @@ pub fn refuse_size(subject: &str, used: Option<i64>, type_max: i64, options: &Ta
 
 impl Ranged {
     pub fn all() -> Result<Vec<Ranged>> {
-        catalog::defined_keys(SCHEMA_OPTIONS)?.into_iter().filter_map(|schema| Ranged::of(schema).transpose()).collect()
+        catalog::defined_keys(SCHEMA_OPTIONS_SET)?
+            .into_iter()
+            .filter_map(|schema| Ranged::of(schema).transpose())
+            .collect()
     }
 
     fn of(schema: String) -> Result<Option<Ranged>> {

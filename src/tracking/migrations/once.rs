@@ -9,10 +9,10 @@ use crate::pg::{advisory, boundary, guc};
 use crate::state::transaction;
 use crate::tracking::capture::home;
 use crate::{catalog, sql_function};
+use gundb_core::definitions::MIGRATION_RUN;
 use gundb_core::health::{Code, Problem};
 use std::collections::BTreeMap;
 
-const MIGRATION_RUN: &str = "MigrationRun";
 /// Part of the name of the mark that ends the warning of a repeated migration.
 const CHECKED: &str = ": checked ";
 

@@ -15,13 +15,11 @@ use crate::tracking::past::histories::each_history;
 use crate::tracking::table::declarations::{Declarations, own_sites, stream_for};
 use crate::tracking::table::text_settings::Settings;
 use crate::tracking::table::{self, Tracked};
+use gundb_core::definitions::TABLE_UNTRACKED;
 use pgrx::pg_sys::Oid;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::rc::Rc;
-
-/// Type of the definition that names the stream of a table, by the table's name, if that name does not lead to it.
-const TABLE_UNTRACKED: &str = "TableUntracked";
 
 #[derive(Serialize, Deserialize)]
 struct Untracked {

@@ -1,6 +1,6 @@
 //! Gives a table its scopes, and keeps migrations from taking them away.
 
-use crate::catalog::{self, QualifiedName, SCOPE_COLUMN, TABLE_SCOPED};
+use crate::catalog::{self, QualifiedName, SCOPE_COLUMN};
 use crate::error::{Error, Result, state};
 use crate::pg::{boundary, partition, spi};
 use crate::state::replica_mode::in_replica_mode;
@@ -14,6 +14,7 @@ use crate::tracking::table::declarations::{Declarations, Scoping};
 use crate::tracking::table::{self, Tracked};
 use crate::view::lock;
 use gundb_core::SiteId;
+use gundb_core::definitions::{SCOPES_LISTED, TABLE_SCOPED};
 use pgrx::pg_sys::{self, Oid};
 
 /// Tells all sites of the scopes of a table that is being begun, whose properties are the names of its columns.
@@ -111,7 +112,7 @@ pub fn declare(table: Oid, stream: &str, scoping: &Scoping) -> Result<()> {
     // Links stop carrying the table's own stream.
     transaction::with(|t| t.peers_changed = true);
     let entry = serde_json::json!({ "stream": stream, "group": scoping.group, "parent": scoping.parent, "gained": scoping.gained.is_some() });
-    catalog::define_for_table(catalog::SCOPES_LISTED, catalog::SCOPES_KEY, &entry)?;
+    catalog::define_for_table(SCOPES_LISTED, catalog::SCOPES_KEY, &entry)?;
     catalog::define_for_table(TABLE_SCOPED, stream, scoping)
 }
 

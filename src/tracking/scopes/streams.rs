@@ -9,7 +9,7 @@ use crate::tracking::declare::schema::rules::Rules;
 use crate::tracking::table::declarations::{Declarations, own_sites};
 use crate::tracking::table::{Part, Tracked, linked_streams, part};
 use gundb_core::SiteId;
-use gundb_core::tracked::TABLE_TRACKED;
+use gundb_core::definitions::TABLE_TRACKED;
 use pgrx::pg_sys::Oid;
 use std::cell::Cell;
 use std::time::Instant;

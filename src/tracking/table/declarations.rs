@@ -6,17 +6,18 @@ pub use crate::catalog::own_sites;
 use crate::error::Result;
 use crate::pg::spi;
 use crate::state::stream;
-use crate::tracking::declare::options::definitions::{self, Confirmation, Declared, OPTIONS_CONFIRMED, TABLE_OPTIONS};
+use crate::tracking::declare::options::definitions::{self, Confirmation, Declared};
 use gundb_core::definitions::Authority;
+use gundb_core::definitions::{
+    TABLE_CONFIGURED, TABLE_OPTIONS_CONFIRMED, TABLE_OPTIONS_SET, TABLE_RENAMED, TABLE_SCOPED, TABLE_TRACKED,
+};
 use gundb_core::tracked::options::TableOptions;
-use gundb_core::tracked::{FirstStep, Layout, Layouts, Lineage, Membership, TABLE_TRACKED};
+use gundb_core::tracked::{FirstStep, Layout, Layouts, Lineage, Membership};
 use gundb_core::{Clock, Hlc, SiteId, as_text};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
-pub const TABLE_CONFIGURED: &str = "TableConfigured";
-pub const TABLE_RENAMED: &str = "TableRenamed";
 /// A column in the layouts of sites whose table has scopes. A site of 0.4.0 warns that it lacks it.
 const SCOPES_MARK: &str = "update gundb";
 
@@ -36,7 +37,7 @@ struct Configuration {
     choices: Choices,
 }
 
-/// The data of [`catalog::TABLE_SCOPED`].
+/// The data of [`TABLE_SCOPED`].
 #[derive(Serialize, Deserialize, Clone, PartialEq, Eq)]
 pub struct Scoping {
     pub origin: Uuid,
@@ -94,15 +95,15 @@ impl Declarations {
     pub fn read(stream: &str) -> Result<Declarations> {
         let (mut layouts, mut configurations) = (Vec::<(SiteId, Layout)>::new(), Vec::new());
         let (mut definers, mut declared, mut confirmations) = (BTreeSet::new(), Vec::new(), BTreeMap::new());
-        let kinds = [TABLE_TRACKED, TABLE_CONFIGURED, TABLE_OPTIONS, OPTIONS_CONFIRMED, catalog::TABLE_SCOPED];
+        let kinds = [TABLE_TRACKED, TABLE_CONFIGURED, TABLE_OPTIONS_SET, TABLE_OPTIONS_CONFIRMED, TABLE_SCOPED];
         let (mut scopings, mut needs_scopes) = (Vec::new(), false);
         for definition in definitions::standing(stream, &kinds)? {
             definers.extend(definition.is_trusted.then_some(definition.site));
             match definition.kind.as_str() {
                 TABLE_TRACKED => layouts.extend(definition.data().map(|layout| (definition.site, layout))),
-                TABLE_OPTIONS if definition.counts()? => declared.extend(definition.data::<Declared>()),
-                TABLE_OPTIONS => {}
-                catalog::TABLE_SCOPED => {
+                TABLE_OPTIONS_SET if definition.counts()? => declared.extend(definition.data::<Declared>()),
+                TABLE_OPTIONS_SET => {}
+                TABLE_SCOPED => {
                     // Below, only those of the origin that this site has joined, or would join, are kept.
                     let counts = |one: &Scoping| {
                         let other =
@@ -115,7 +116,7 @@ impl Declarations {
                     scopings.extend(definition.data().filter(counts));
                     needs_scopes |= definition.is_trusted;
                 }
-                OPTIONS_CONFIRMED => confirmations.extend(definition.data().map(|data| (definition.site, data))),
+                TABLE_OPTIONS_CONFIRMED => confirmations.extend(definition.data().map(|data| (definition.site, data))),
                 _ => configurations.extend(definition.data().map(|data| (definition.is_trusted, data))),
             }
         }

@@ -55,7 +55,7 @@ pub use keep::Keep;
 pub use order::{Order, is_order};
 pub use other_keys::{OtherKey, former_keys, later_key};
 pub use outline::{has_outline, is_blank, outline};
-pub use recall::{RECALLED, Recall, Unanswered};
+pub use recall::{Recall, Unanswered};
 pub use request::{
     EVENTS_MAX, ForgetError, Forgotten, Orders, Target, decide, forget, requests_of, restore, restore_under,
     restored_id,

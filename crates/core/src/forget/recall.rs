@@ -12,14 +12,13 @@ use uuid::Uuid;
 
 use super::request::{give, left_of};
 use super::{Keep, LogMut, Order, Record, Request, is_order, only_key, originals_of, requests};
+use crate::definitions::{DefinitionType, EVENTS_RECALLED};
 use crate::log::{Log, NewEvent};
 use crate::stream_name::{is_permanent, system_stream};
 use crate::{Dot, Event, SiteId, as_text};
 
-/// Type of recalls.
-pub const RECALLED: &str = "EventsRecalled";
 /// Key of all recalls, so that an index finds them.
-const KEY: &str = "recalled/";
+const KEY: &str = DefinitionType::EventsRecalled.key_prefix();
 /// Maximum dots of one recall.
 const DOTS_MAX: usize = 1_000;
 /// Maximum bytes of the paths of a recall, so that its answer is small enough for an event.
@@ -86,7 +85,7 @@ impl Recall {
             let is_valid = !is_permanent(stream)
                 && recall.dots.iter().all(|dot| dot.stream == stream)
                 && recall.keep.iter().map(|path| path.len() + 4).sum::<usize>() <= KEEP_BYTES_MAX;
-            (event.kind == RECALLED && is_valid).then_some((event.dot, recall))
+            (event.kind == EVENTS_RECALLED && is_valid).then_some((event.dot, recall))
         };
         Ok(events.iter().filter_map(read).collect())
     }
@@ -94,7 +93,7 @@ impl Recall {
     /// Returns the recall as an event with this id.
     pub fn event(&self, id: Uuid) -> NewEvent {
         let data = serde_json::to_string(self).unwrap_or_default();
-        NewEvent { id, kind: RECALLED.to_owned(), key: Some(KEY.to_owned()), data, meta: "{}".to_owned() }
+        NewEvent { id, kind: EVENTS_RECALLED.to_owned(), key: Some(KEY.to_owned()), data, meta: "{}".to_owned() }
     }
 
     /// Returns true if the recall belongs to a request.

@@ -7,14 +7,13 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::Members;
+use crate::definitions::{ACKNOWLEDGED, DefinitionType};
 use crate::forget::{Progress, Receipt, Record, Request, UpkeepInput, has_seen};
 use crate::log::{Log, NewEvent};
 use crate::milliseconds::DAY_MS;
 use crate::stream_name::system_stream;
 use crate::{Clock, Dot, Event, Hlc, Run, SiteId, StreamId, as_text};
 
-/// Type of acknowledgements.
-pub const ACKNOWLEDGED: &str = "Acknowledged";
 /// Maximum orders with a problem that an acknowledgement lists. The others count as waiting.
 const PROBLEMS_MAX: usize = 100;
 /// Maximum receipts of an acknowledgement.
@@ -129,7 +128,7 @@ pub struct Due {
 }
 
 pub(super) fn key_of(site: SiteId) -> String {
-    format!("acknowledged/{site}")
+    format!("{}{site}", DefinitionType::Acknowledged.key_prefix())
 }
 
 impl Statement {

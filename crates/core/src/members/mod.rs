@@ -40,12 +40,12 @@ use crate::{Clock, Dot, SiteId};
 
 pub use crate::forget::restored::restored_ms;
 pub(crate) use acknowledgement::Consent;
-pub use acknowledgement::{ACKNOWLEDGED, Acknowledgement, Due, Pledge, Promises, Statement};
+pub use acknowledgement::{Acknowledgement, Due, Pledge, Promises, Statement};
 pub use moved_values::with_moved_values;
 pub use obstacles::Readers;
 pub use receipt::ReceiptLine;
 pub use restored::state_and_reason;
-pub use retirement::{Retirement, SITE_RETIRED, retired};
+pub use retirement::{Retirement, retired};
 pub use stability::Stability;
 pub use standing::{DECLARED, ErasureState};
 

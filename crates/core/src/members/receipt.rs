@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::acknowledgement::key_of;
-use super::{ACKNOWLEDGED, ErasureState, Members, Statement};
+use super::{ErasureState, Members, Statement};
+use crate::definitions::ACKNOWLEDGED;
 use crate::forget::{Progress, Request};
 use crate::log::Log;
 use crate::stream_name::system_stream;

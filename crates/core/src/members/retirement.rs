@@ -6,12 +6,10 @@ use serde::Deserialize;
 use uuid::Uuid;
 
 use super::Members;
+use crate::definitions::{DefinitionType, SITE_RETIRED};
 use crate::log::{Log, NewEvent};
 use crate::stream_name::system_stream;
 use crate::{SiteId, as_text};
-
-/// Type of the definition that retires a site.
-pub const SITE_RETIRED: &str = "SiteRetired";
 
 /// The data of [`SITE_RETIRED`].
 #[derive(Deserialize)]
@@ -23,7 +21,7 @@ pub struct Retirement {
 
 impl Retirement {
     /// Key of all these definitions, so that an index finds them.
-    pub const KEY: &str = "retired/";
+    pub const KEY: &str = DefinitionType::SiteRetired.key_prefix();
 }
 
 /// Returns the sites that were retired here, or by a site whose definitions count.

@@ -17,9 +17,6 @@ use uuid::Uuid;
 
 use crate::SiteId;
 
-/// Type of the definition by which a site says at which step it is.
-pub const SCHEMA_REPORTED: &str = "SchemaReported";
-
 /// The digest of a table: a line for each column and each constraint. A table that does not exist has none.
 pub type Shape = BTreeSet<String>;
 

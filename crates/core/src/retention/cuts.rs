@@ -5,15 +5,13 @@
 use uuid::Uuid;
 
 use super::RetainedLog;
+use crate::definitions::HISTORY_CUT;
 use crate::forget::{ForgetError, Request, requests, straggler_dots};
 use crate::hole::Hole;
 use crate::log::{Log, NewEvent};
 use crate::stream_name::system_stream;
 use crate::tracked::{CARRIED, Cut};
 use crate::{Clock, Dot, StreamId};
-
-/// Type of the definitions of cuts.
-pub const HISTORY_CUT: &str = "HistoryCut";
 
 /// Cuts of one table, the oldest first.
 #[derive(Debug, Clone, Default)]

@@ -11,6 +11,7 @@ use uuid::Uuid;
 use super::counted_time::CountedTime;
 use super::setting::{definition, step_ms};
 use super::{Closing, RetainedLog, Setting};
+use crate::definitions::DELETION_APPROVED;
 use crate::log::NewEvent;
 use crate::milliseconds::DAY_MS;
 use crate::{Clock, Dot, SiteId, as_text};
@@ -179,7 +180,7 @@ impl Gate {
 
     /// Returns the definition that records an approval. No site acts on it.
     pub fn approval(stream: &str, events: u64) -> NewEvent {
-        definition(Uuid::nil(), "DeletionApproved", &serde_json::json!({ "stream": stream, "events": events }))
+        definition(Uuid::nil(), DELETION_APPROVED, &serde_json::json!({ "stream": stream, "events": events }))
     }
 
     /// Closes the gate for a day, unless all events are from the last hour.

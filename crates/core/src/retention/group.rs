@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 
 use super::{RetainedLog, authority_of};
 use crate::definitions::{self, Authority};
+use crate::definitions::{SCOPES_LISTED, TABLE_SCOPED, TABLE_TRACKED};
 use crate::members::Members;
 use crate::stream_name::system_stream;
-use crate::tracked::{SCOPES_LISTED, TABLE_SCOPED, TABLE_TRACKED};
 use crate::{Event, SiteId, StreamId, StreamName};
 
 /// Returns the name of the group of a stream that could be a scope. A group is its own group.

@@ -48,14 +48,13 @@ use crate::hole::Hole;
 pub use announcement::Announcement;
 pub use closing::{ClosedHistory, Final, refuse_cut, refuse_final};
 pub use cut_time::CutTime;
-pub use cuts::{Cuts, HISTORY_CUT, cut_to_restore, straggler_rows, stragglers, uncovered};
+pub use cuts::{Cuts, cut_to_restore, straggler_rows, stragglers, uncovered};
 pub use gate::{Delay, Gate};
 pub use group::{covers, group_of, group_of_table, is_group, lists_scope};
 pub use partial::{partial_before, unagreed_views};
 pub use plan::{Plan, Removal, changes_views};
 pub use setting::{
-    Closing, HISTORY_CLOSED, KEEP_MS, Keeper, RETENTION_SET, RetentionError, Setting, Settings, is_tracked, keep_text,
-    short_keep_warning,
+    Closing, KEEP_MS, Keeper, RetentionError, Setting, Settings, is_tracked, keep_text, short_keep_warning,
 };
 pub use status::{Blocker, blockers, finding, gap_text, gaps};
 pub use window::{HoleLimits, Window};

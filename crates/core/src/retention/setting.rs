@@ -9,19 +9,16 @@ use uuid::Uuid;
 
 use super::RetainedLog;
 use super::group::{covers, group_of, group_of_table, is_group, lists_scope};
+use crate::definitions::{DefinitionType, HISTORY_CLOSED, RETENTION_SET, TABLE_TRACKED};
 use crate::log::{Log, NewEvent};
 use crate::members::Members;
 use crate::milliseconds::{DAY_MS, duration_text};
 use crate::stream_name::{is_permanent, system_stream};
-use crate::tracked::{SCOPES_KEY, TABLE_TRACKED};
+use crate::tracked::SCOPES_KEY;
 use crate::{Event, Hlc, SiteId, StreamId, as_text};
 
-/// Type of the events that state a site's retention of a stream.
-pub const RETENTION_SET: &str = "RetentionSet";
-/// Type of the definitions that close the history of a table.
-pub const HISTORY_CLOSED: &str = "HistoryClosed";
 /// Key of all these events, so that an index finds them.
-const KEY: &str = "retention/";
+const KEY: &str = DefinitionType::RetentionSet.key_prefix();
 /// Time that an acknowledgement may take to arrive, and a site to act on it.
 pub(super) const SLACK_MS: u64 = 5_000;
 /// The periods that events can be kept for.

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::{CARRIED, CARRIES, INSERTED};
+use crate::definitions::DefinitionType;
 use crate::fold::EventPosition;
 use crate::json::{Json, Limits, Object};
 use crate::path::{Document, PathSegment};
@@ -55,7 +56,7 @@ pub struct Carried {
 impl Cut {
     /// Returns the key of the definitions of a stream's cuts.
     pub(crate) fn key(stream: StreamId) -> String {
-        format!("cut/{stream}")
+        format!("{}{stream}", DefinitionType::HistoryCut.key_prefix())
     }
 
     /// Reads the result of [`Cut::text`].

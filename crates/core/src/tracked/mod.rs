@@ -86,6 +86,7 @@ pub use unique::UniqueConstraint;
 
 use uuid::Uuid;
 
+use crate::definitions::DefinitionType;
 use crate::id::StreamId;
 
 /// Type of the event of a new row. Its data is the whole row.
@@ -99,14 +100,8 @@ pub const DELETED: &str = "Deleted";
 pub const YIELDED: &str = "gundb.Yielded";
 /// Type of the event that stands for a row's events before a [`Cut`]. Its data is the row; its meta has [`CARRIES`].
 pub const CARRIED: &str = "gundb.Carried";
-/// Type of the definition by which a site says that it tracks a table, and with which columns.
-pub const TABLE_TRACKED: &str = "TableTracked";
-/// Type of the definition that gives a table scopes.
-pub const TABLE_SCOPED: &str = "TableScoped";
-/// Type of the definition that goes with each [`TABLE_SCOPED`].
-pub const SCOPES_LISTED: &str = "ScopesListed";
 /// Key of all those definitions, so that an index finds them.
-pub const SCOPES_KEY: &str = "scoped/";
+pub const SCOPES_KEY: &str = DefinitionType::ScopesListed.key_prefix();
 
 /// Member of an event's data: an object with the amounts that it adds to columns.
 pub const ADD: &str = "gundb.add";

@@ -9,9 +9,6 @@ use crate::id::SiteId;
 use crate::stream_name::SYSTEM_STREAM;
 use crate::sync::filter::Filter;
 
-/// Type of the definition by which a site says how it tracks a schema. Its key is the schema's name.
-pub const SCHEMA_TRACKED: &str = "SchemaTracked";
-
 /// The data of [`SCHEMA_TRACKED`]. It replaces the site's earlier declarations.
 #[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(default)]

@@ -4,8 +4,9 @@
 
 use uuid::Uuid;
 
-use super::{UPCAST_DEFINED, Upcast, Upcasts};
+use super::{Upcast, Upcasts};
 use crate::Hlc;
+use crate::definitions::UPCAST_DEFINED;
 use crate::fold::{Effect, EventPosition, FoldEvent, REVERTED};
 use crate::path::EventView;
 use crate::tracked::{CARRIED, Carried, Cut, INSERTED};

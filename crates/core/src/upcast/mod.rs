@@ -19,18 +19,17 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::definitions::{TABLE_TRACKED, UPCAST_DEFINED};
 use crate::json::{Json, Limits};
 use crate::limits::TYPE_BYTES_MAX;
 use crate::path::{Document, EventView, Path, PathSegment, Root};
-use crate::tracked::TABLE_TRACKED;
+use crate::phrases::AN_UPCAST;
 use crate::view::{Reading, View};
 use document::{RuleGroup, UpcastDocument};
 pub use input::ViewInput;
 pub use mapping::UpcastError;
 use rule::Rule;
 
-/// Type of the definition of an upcast. Its key is the stream's name.
-pub const UPCAST_DEFINED: &str = "UpcastDefined";
 /// Types of the definitions on which the upcasts of a stream depend.
 pub const DEFINITION_TYPES: [&str; 2] = [UPCAST_DEFINED, TABLE_TRACKED];
 
@@ -182,7 +181,7 @@ impl Upcasts {
                 let moved = rule.destination_of(&old.steps);
                 if let Some(new) = paths().find(|new| Some(&new.steps) == moved.as_ref()) {
                     warnings
-                        .insert(format!("view {label} reads {old} and {new}, which an upcast makes the same value"));
+                        .insert(format!("view {label} reads {old} and {new}, which {AN_UPCAST} makes the same value"));
                 }
             }
         }

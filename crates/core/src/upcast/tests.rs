@@ -1,3 +1,4 @@
+use crate::definitions::{TABLE_TRACKED, UPCAST_DEFINED};
 use std::borrow::Cow;
 
 use super::*;

@@ -12,9 +12,7 @@ use serde_json::{Value, json};
 use super::query::Rules;
 use super::source::{Definition, DefinitionError};
 use crate::limits::{NAME_BYTES_MAX, is_name};
-
-/// Type of the events that define and withdraw views. Their key is the name of the view's stream.
-pub const VIEW_DEFINED: &str = "ViewDefined";
+use crate::phrases::ACCEPT_OWN;
 
 /// Version of the language of queries and columns.
 const LANGUAGE: u64 = 1;
@@ -172,7 +170,7 @@ impl SharedViews {
         let problem = |view: &SharedView| {
             let what = if view.content == Content::Withdrawn { "the withdrawal of version" } else { "version" };
             format!(
-                "{what} {} is ignored here, because a site with accept = own wrote it, but it counts at that site; \
+                "{what} {} is ignored here, because a site with {ACCEPT_OWN} wrote it, but it counts at that site; \
                  define a higher version here",
                 view.version
             )

@@ -9,6 +9,7 @@ use super::definition::View;
 use super::example::example;
 use super::query::{QueryError, Rules, Settings};
 use crate::json::{Json, Limits};
+use crate::phrases::TRACKED_TABLE;
 
 /// Definition of a view: the parameters of `gundb.create_view` and `gundb.set_view_begin`, or a query.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -103,7 +104,7 @@ impl Definition {
         history: &str,
     ) -> Result<(Definition, DefinitionError), DefinitionError> {
         let problem = DefinitionError {
-            message: "the query names a tracked table, and would read its changes instead of its rows".to_owned(),
+            message: format!("the query names a {TRACKED_TABLE}, and would read its changes instead of its rows"),
             hint: format!(
                 "For the rows, use CREATE VIEW or CREATE MATERIALIZED VIEW. For the changes, select FROM {history}."
             ),

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use crate::path::{Path, PathSegment, Root};
+use crate::phrases::NO_SCHEMA;
 use crate::suggest::similar;
 use crate::upcast::Upcasts;
 use crate::view::{View, paths};
@@ -62,7 +63,7 @@ impl TypeSchemas {
             let path = Path { negated: false, ..path.clone() };
             let types = only.map_or_else(|| "its event types".to_owned(), |kind| format!("type \"{kind}\""));
             (all_lack || meant.is_some()).then(|| {
-                format!("view {label} reads {path}, which no schema of {types} lists{}", meant.unwrap_or_default())
+                format!("view {label} reads {path}, which {NO_SCHEMA} of {types} lists{}", meant.unwrap_or_default())
             })
         };
         paths(view).into_iter().filter_map(warning).collect()

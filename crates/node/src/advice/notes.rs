@@ -1,5 +1,6 @@
 //! The notes on what neither options nor questions settle.
 
+use gundb_core::phrases::{BLOCKS, IN_A_CLASH, NO_SEQUENCE, SKIP_IT};
 use gundb_core::tracked::names::{has_word, snake_case};
 use gundb_core::tracked::options::listed;
 
@@ -50,10 +51,10 @@ pub fn of_table(advice: &Advice<'_>) -> Vec<String> {
     let is_dealt_with = |warning: &&String| {
         let names = |column: &Column| warning.contains(&format!("\"{}\"", column.name));
         table.columns.iter().any(|column| names(column) && advice.is_settled(column))
-            || warning.contains("blocks")
-            || warning.starts_with("skip it")
-            || warning.starts_with("no sequence feeds") && advice.key_sequence().is_some()
-            || warning.starts_with("in a clash") && advice.assumed.clash.is_some()
+            || warning.contains(BLOCKS)
+            || warning.starts_with(SKIP_IT)
+            || warning.starts_with(NO_SEQUENCE) && advice.key_sequence().is_some()
+            || warning.starts_with(IN_A_CLASH) && advice.assumed.clash.is_some()
     };
     notes.extend(table.warnings.iter().filter(|warning| !is_dealt_with(warning)).cloned());
     notes

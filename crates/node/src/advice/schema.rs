@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use gundb_core::phrases::GETS_NULL_IN;
 use gundb_core::quantity;
 use gundb_core::tracked::names::snake_case;
 use gundb_core::tracked::options::TableOptions;
@@ -262,7 +263,7 @@ impl Table {
     }
 
     pub fn gets_null_in_clash(&self, column: &Column) -> bool {
-        let fate = format!("gets NULL in \"{}\"", column.name);
+        let fate = format!("{GETS_NULL_IN} \"{}\"", column.name);
         self.warnings.iter().any(|warning| warning.ends_with(&fate))
     }
 

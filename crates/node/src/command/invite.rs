@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use gundb_core::phrases::{ADMITTED_ALREADY, GETS_ALL_SCOPES};
 use gundb_core::stream_name::SCHEMA_STREAM;
 use qrcodegen::{QrCode, QrCodeEcc};
 use serde_json::json;
@@ -82,10 +83,10 @@ impl Invite {
         for warning in warnings {
             match warning.strip_prefix(NOTICE) {
                 Some(notice) => context.note(notice),
-                None if warning.contains("is admitted already") => {
+                None if warning.contains(ADMITTED_ALREADY) => {
                     warn(context, &warning, "If that device replaces it, run this command again with --replace.");
                 }
-                None if warning.contains("gets ALL scopes") => {
+                None if warning.contains(GETS_ALL_SCOPES) => {
                     warn(context, &warning, "To give it only its own, run this command again with --scope VALUE.");
                 }
                 None => context.warn(&warning),

@@ -1,7 +1,8 @@
 //! The command that makes a read copy of a tracked table, as a hint for somebody who has looked for the table itself.
 
+use gundb_core::definitions::TABLE_TRACKED;
 use gundb_core::stream_name::SYSTEM_STREAM;
-use gundb_core::tracked::{ADD, Layout, TABLE_TRACKED};
+use gundb_core::tracked::{ADD, Layout};
 use serde_json::{Map, Value, json};
 
 use crate::error::Result;

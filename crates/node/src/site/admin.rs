@@ -17,8 +17,6 @@ use crate::site::postgres::consumers::ParkedEvent;
 /// The states of `gundb.forgotten`, from done to furthest behind.
 pub(super) const ORDER_STATES: [&str; 7] =
     ["destroyed", "unmatched", "retired", "hidden", "restored", "stopped", "open"];
-/// Type of the definition that admits a device.
-pub(super) const SITE_ADMITTED: &str = "SiteAdmitted";
 
 /// A site that can be looked after.
 pub trait Admin {

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use gundb_core::definitions::SITE_ADMITTED;
 use gundb_core::forget::{EVENTS_MAX, Request, is_order};
 use gundb_core::log::Log;
 use gundb_core::members::{restored_ms, state_and_reason};
@@ -13,9 +14,7 @@ use gundb_trust::{Invitation, Keyring};
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
-use crate::site::admin::{
-    Admin, Admission, Code, Consumer, Difference, ORDER_STATES, OrderSummary, Preview, Reached, SITE_ADMITTED,
-};
+use crate::site::admin::{Admin, Admission, Code, Consumer, Difference, ORDER_STATES, OrderSummary, Preview, Reached};
 use crate::store::Edge;
 use crate::store::reader::Reader;
 

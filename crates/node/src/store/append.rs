@@ -5,11 +5,12 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use gundb_core::definitions::STREAM_DECLARED;
 use gundb_core::forget::{FORGOTTEN, is_shortened};
 use gundb_core::log::NewEvent;
 use gundb_core::sync::filter::Filter;
 use gundb_core::tracked::CARRIED;
-use gundb_core::{Clock, Dot, Event, Hlc, Json, JsonProblem, Limits, STREAM_DECLARED, StreamId, TooLarge};
+use gundb_core::{Clock, Dot, Event, Hlc, Json, JsonProblem, Limits, StreamId, TooLarge};
 use gundb_site::append::{Invalid, check_key, check_type};
 use serde_json::Value;
 use uuid::Uuid;

@@ -2,16 +2,16 @@
 
 use std::str::FromStr;
 
+use gundb_core::definitions::{EVENT_DEFINED, SITE_NAMED, STREAM_DECLARED, UPCAST_DEFINED};
 use gundb_core::limits::TYPE_BYTES_MAX;
 use gundb_core::schema::Schema;
-use gundb_core::upcast::{UPCAST_DEFINED, Upcast, UpcastError};
-use gundb_core::{Json, Limits, STREAM_DECLARED, StreamName};
+use gundb_core::upcast::{Upcast, UpcastError};
+use gundb_core::{Json, Limits, StreamName};
 use gundb_replication::signatures::before_new_identity;
 use gundb_trust::signatures::{has_secret, signing_key};
 use serde_json::json;
 
 use crate::error::{Error, Kind, Result};
-use crate::store::definitions::{EVENT_DEFINED, SITE_NAMED};
 use crate::store::transaction::StoreTransaction;
 use crate::store::{Edge, append, apply};
 

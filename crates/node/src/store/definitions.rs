@@ -7,15 +7,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, OnceLock};
 
 use gundb_core::definitions::{self, Authority};
-use gundb_core::retention::{HISTORY_CLOSED, RETENTION_SET};
+use gundb_core::definitions::{
+    ACKNOWLEDGED, EVENT_DEFINED, HISTORY_CLOSED, RETENTION_SET, SITE_NAMED, STREAM_DECLARED, TABLE_SCOPED,
+    TABLE_TRACKED, VIEW_DEFINED,
+};
 use gundb_core::schema::Schema;
 use gundb_core::stream_name::{SYSTEM_STREAM, system_stream};
 use gundb_core::suggest::similar;
-use gundb_core::tracked::{Layout, TABLE_SCOPED, TABLE_TRACKED};
+use gundb_core::tracked::Layout;
 use gundb_core::upcast::{DEFINITION_TYPES, Upcasts, ViewInput};
 use gundb_core::view::Definition;
-use gundb_core::view::shared::{Content, SharedViews, VIEW_DEFINED};
-use gundb_core::{Event, Json, Limits, STREAM_DECLARED, SiteId, StreamId, StreamName};
+use gundb_core::view::shared::{Content, SharedViews};
+use gundb_core::{Event, Json, Limits, SiteId, StreamId, StreamName};
 use gundb_site::append::accepts_undefined;
 use gundb_site::definitions::{Author, EventType, EventTypes, SiteNames};
 use serde::Deserialize;
@@ -23,8 +26,6 @@ use serde_json::Value;
 
 use crate::error::{Error, Kind, Result};
 use crate::store::reader::Reader;
-
-pub use gundb_site::definitions::{EVENT_DEFINED, SITE_NAMED};
 
 #[derive(Debug, Default)]
 pub struct Definitions {
@@ -122,7 +123,7 @@ impl Definitions {
         for (number, head) in reader.lanes(Some(system_stream()))? {
             let counts = head.lane.site == own || reader.is_definer(&head.lane.site.0)?;
             reader.each_event((number, &head.lane), (1, head.last.seq), &mut |_, event| {
-                events.extend((event.kind != gundb_core::members::ACKNOWLEDGED).then_some((counts, event)));
+                events.extend((event.kind != ACKNOWLEDGED).then_some((counts, event)));
                 Ok(true)
             })?;
         }

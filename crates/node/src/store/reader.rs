@@ -6,13 +6,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use gundb_core::apply::LaneHead;
+use gundb_core::definitions::{HISTORY_CUT, SCOPES_LISTED, TABLE_TRACKED};
 use gundb_core::forget::{Record, for_sending};
 use gundb_core::hole::Hole;
 use gundb_core::record::decode_event;
-use gundb_core::retention::{Cuts, HISTORY_CUT, lists_scope};
+use gundb_core::retention::{Cuts, lists_scope};
 use gundb_core::stream_name::system_stream;
 use gundb_core::sync::message::Accept;
-use gundb_core::tracked::{Cut, SCOPES_KEY, SCOPES_LISTED, TABLE_TRACKED};
+use gundb_core::tracked::{Cut, SCOPES_KEY};
 use gundb_core::{
     Chain, Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId, TransactionId,
 };

@@ -9,9 +9,9 @@ use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use gundb_core::apply::LaneHead;
+use gundb_core::definitions::{ACKNOWLEDGED, EVENTS_RECALLED};
 use gundb_core::epochs::StoredEpoch;
 use gundb_core::hole::chain_before;
-use gundb_core::members::ACKNOWLEDGED;
 use gundb_core::record::encode_event;
 use gundb_core::stream_name::system_stream;
 use gundb_core::{Chain, Clock, Dot, Epoch, Event, Hlc, Lane, LaneKey, Run, StreamId};
@@ -220,8 +220,8 @@ impl<'w, 't> StoreTransaction<'w, 't> {
         Arc::make_mut(&mut self.state.clock).advance(&event.dot);
         if event.dot.stream == system_stream() {
             self.defines |= event.kind != ACKNOWLEDGED;
-            self.state.needs_upkeep |= [ACKNOWLEDGED, gundb_core::forget::RECALLED].contains(&&*event.kind)
-                || !self.state.forgetting.is_empty();
+            self.state.needs_upkeep |=
+                [ACKNOWLEDGED, EVENTS_RECALLED].contains(&&*event.kind) || !self.state.forgetting.is_empty();
         }
         Ok(place)
     }

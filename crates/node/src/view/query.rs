@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use gundb_core::view::shared::VIEW_DEFINED;
+use gundb_core::definitions::VIEW_DEFINED;
 use gundb_core::view::{DefinitionError, Settings};
 
 use crate::error::Result;

@@ -3,8 +3,9 @@
 //! Invariants: each shared definition is carried out once, in the transaction that stores it, so a view that was
 //! dropped here stays away until its next version. A local view with another definition is never replaced.
 
+use gundb_core::definitions::VIEW_DEFINED;
 use gundb_core::view::DefinitionError;
-use gundb_core::view::shared::{Content, SharedView, SharedViews, VIEW_DEFINED, Verdict};
+use gundb_core::view::shared::{Content, SharedView, SharedViews, Verdict};
 
 use crate::error::{Error, Kind, Result};
 use crate::progress::Progress;

@@ -18,11 +18,12 @@ use crate::session::receiver::{Delivery, LocalState, Receiver, Stage};
 use crate::session::sender::{Sender, Turn};
 use crate::session::{abridgement, has_come};
 use crate::withheld;
+use gundb_core::Clock;
 use gundb_core::apply::Verdict;
 use gundb_core::bundle::{Bundle, SignedBundle};
+use gundb_core::definitions::STREAM_DECLARED;
 use gundb_core::sync::message::{Hello, Mismatch, Receipt};
 use gundb_core::sync::transfer::Change;
-use gundb_core::{Clock, STREAM_DECLARED};
 
 /// Maximum number of pulls in flight.
 pub const PULLS_MAX: usize = 4;

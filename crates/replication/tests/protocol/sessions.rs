@@ -4,6 +4,7 @@ use crate::link::{Direction, Fate, Link, passes, settle};
 use crate::sites::{Site, clock, set_time, some, two};
 use gundb_core::apply::Problem;
 use gundb_core::bundle::From;
+use gundb_core::definitions::STREAM_DECLARED;
 use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::{Accept, Hello, Mismatch, Outcome};
 use gundb_core::*;

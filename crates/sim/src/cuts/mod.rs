@@ -21,10 +21,11 @@ mod worker;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
+use gundb_core::definitions::TABLE_TRACKED;
 use gundb_core::hole::Hole;
 use gundb_core::log::NewEvent;
 use gundb_core::retention::{Closing, uncovered};
-use gundb_core::tracked::{Cut, TABLE_TRACKED};
+use gundb_core::tracked::Cut;
 use gundb_core::{Clock, Run, StreamId};
 use gundb_site::cutting::Cutter;
 use uuid::Uuid;

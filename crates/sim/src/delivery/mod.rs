@@ -10,11 +10,11 @@
 mod check;
 mod exchange;
 
+use gundb_core::definitions::{SCHEMA_TRACKED, SCOPES_LISTED, TABLE_TRACKED};
 use gundb_core::log::NewEvent;
 use gundb_core::sync::filter::Filter;
-use gundb_core::tracked::schema::SCHEMA_TRACKED;
 use gundb_core::tracked::scope::ScopeChange;
-use gundb_core::tracked::{INSERTED, SCOPES_KEY, SCOPES_LISTED, TABLE_TRACKED};
+use gundb_core::tracked::{INSERTED, SCOPES_KEY};
 use gundb_core::{Clock, Dot};
 use gundb_replication::memory::{self, MemoryStore};
 use gundb_replication::{LinkConfiguration, Store};

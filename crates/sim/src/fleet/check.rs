@@ -1,9 +1,9 @@
 //! The properties that hold after each step. They are judged by the true time, and by what sites really had.
 
+use gundb_core::definitions::ACKNOWLEDGED;
 use gundb_core::forget::is_shortened;
 use gundb_core::health::{Code, Status};
 use gundb_core::limits::CLOCK_LEAD_MAX_MS;
-use gundb_core::members::ACKNOWLEDGED;
 use gundb_core::milliseconds::DAY_MS;
 use gundb_core::retention::Setting;
 use gundb_core::{Clock, Dot, Event};

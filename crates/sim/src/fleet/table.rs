@@ -1,9 +1,10 @@
 //! A tracked table whose rows have a sum. The hub closes its history, and so makes the cuts.
 
+use gundb_core::definitions::TABLE_TRACKED;
 use gundb_core::log::NewEvent;
 use gundb_core::milliseconds::DAY_MS;
 use gundb_core::retention::Closing;
-use gundb_core::tracked::{ADD, INSERTED, TABLE_TRACKED, UPDATED};
+use gundb_core::tracked::{ADD, INSERTED, UPDATED};
 use gundb_core::{Event, Json, Limits, StreamId};
 use gundb_site::Backend;
 use gundb_site::cutting::awaits_cut;

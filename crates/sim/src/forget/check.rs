@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use gundb_core::forget::{Content, FORGET_AFTER_MS, Order, RECALLED, Request, is_order, is_shortened, unexplained};
-use gundb_core::members::{ACKNOWLEDGED, ErasureState, Members};
+use gundb_core::definitions::{ACKNOWLEDGED, EVENTS_RECALLED};
+use gundb_core::forget::{Content, FORGET_AFTER_MS, Order, Request, is_order, is_shortened, unexplained};
+use gundb_core::members::{ErasureState, Members};
 use gundb_core::milliseconds::DAY_MS;
 use gundb_core::{Chain, Dot, Event, Hlc, SiteId, digest, verify_chain};
 use uuid::Uuid;
@@ -35,7 +36,7 @@ impl World {
             self.tell(at, format_args!("writes {} {} {:?} {}", event.id, event.kind, event.key, event.data));
             self.counts.events += 1;
             self.counts.transactions += u64::from(event.xact == event.hlc);
-            if event.kind == RECALLED {
+            if event.kind == EVENTS_RECALLED {
                 self.counts.hit("recall");
                 ensure(!event.data.contains('#'), "a recall tells no content", &self.sites[at], &event)?;
             } else if event.kind == ACKNOWLEDGED {

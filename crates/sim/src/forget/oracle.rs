@@ -4,8 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gundb_core::definitions::ACKNOWLEDGED;
 use gundb_core::forget::{Content, Order, is_order, is_shortened};
-use gundb_core::members::ACKNOWLEDGED;
 use gundb_core::{Clock, Dot, Event, Hlc, Json, SiteId, happened_before};
 use uuid::Uuid;
 

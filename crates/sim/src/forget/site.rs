@@ -6,8 +6,9 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use gundb_core::apply::{Verdict, Wait};
+use gundb_core::definitions::ACKNOWLEDGED;
 use gundb_core::forget::{self, LogMut, Order, Progress, Record, Request, is_order};
-use gundb_core::members::{ACKNOWLEDGED, KnownSites, Members};
+use gundb_core::members::{KnownSites, Members};
 use gundb_core::milliseconds::DAY_MS;
 use gundb_core::sync::message::Accept;
 use gundb_core::{Dot, Event, Run, SiteId, StreamId};

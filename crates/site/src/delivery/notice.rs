@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::SiteId;
+use gundb_core::definitions::{DefinitionType, RELAY_BLOCKED};
 use gundb_core::log::{Log, NewEvent};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -14,9 +15,7 @@ use super::shared::Kind;
 use crate::Backend;
 use crate::definitions::read_all;
 
-/// Type and key of the definitions. The last one of each site counts.
-const RELAY_BLOCKED: &str = "RelayBlocked";
-const KEY: &str = "relays/";
+const KEY: &str = DefinitionType::RelayBlocked.key_prefix();
 /// Time between two reviews at a relay, and while its notice stands.
 const REVIEW_MS: u64 = 60_000;
 const REVIEW_IN_TROUBLE_MS: u64 = 3_000;

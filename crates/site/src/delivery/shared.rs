@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::SiteId;
+use gundb_core::definitions::{SCHEMA_TRACKED, TABLE_TRACKED};
 use gundb_core::retention::RetainedLog;
-use gundb_core::tracked::schema::{SCHEMA_TRACKED, SchemaDeclarations};
-use gundb_core::tracked::{Layout, TABLE_TRACKED};
+use gundb_core::tracked::Layout;
+use gundb_core::tracked::schema::SchemaDeclarations;
 
 use crate::definitions::{counts, read_all};
 use crate::scopes::Groups;

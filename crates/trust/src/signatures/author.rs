@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use data_encoding::BASE64;
+use gundb_core::definitions::SITE_ADMITTED;
 use gundb_core::{Clock, Dot, Seq, SiteId, as_text};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -13,7 +14,7 @@ use uuid::Uuid;
 use super::declaration::{Declaration, History, declaration_id};
 use super::{lane_of, policy};
 use crate::keyring::{json, parse, read_note};
-use crate::register::{ADMITTED, Admission, Known, Register, of_type};
+use crate::register::{Admission, Known, Register, of_type};
 use crate::{Change, Key, Keyring};
 
 const AUTHOR: &str = "author/";
@@ -116,7 +117,7 @@ impl Author {
     }
 
     fn was_admitted_signing<K: Keyring>(&self, keyring: &K) -> Result<bool, K::Error> {
-        let admissions = of_type::<Admission>(&keyring.definitions()?, ADMITTED);
+        let admissions = of_type::<Admission>(&keyring.definitions()?, SITE_ADMITTED);
         let mut own = admissions.iter().filter(|one| one.dot.site == keyring.site());
         Ok(own.any(|one| one.data.site == self.site() && one.data.has_always_signed))
     }

@@ -7,6 +7,7 @@
 
 use std::collections::BTreeSet;
 
+use gundb_core::definitions::KEY_ACCEPTED;
 use gundb_core::{SiteId, as_text};
 use serde::{Deserialize, Serialize};
 
@@ -14,8 +15,6 @@ use super::author::{ASKED, Author};
 use crate::keyring::{REQUIRE_SIGNATURES, json, parse, read_note};
 use crate::register::{Register, of_type};
 use crate::{Change, Claim, Decided, Denial, Expected, Fingerprint, Key, Keyring, PeerIdentity};
-
-const KEY_ACCEPTED: &str = "KeyAccepted";
 
 /// The data of `KeyAccepted`.
 #[derive(Serialize, Deserialize)]

@@ -8,13 +8,14 @@ use crate::state::{drop_permission, stream, transaction};
 use crate::tracking::capture::running_statements::refuse_unfinished;
 use crate::tracking::capture::{home, trigger};
 use crate::tracking::conflicts::rules;
-use crate::tracking::declare::options::definitions::{self, Declared, SCHEMA_OPTIONS, TABLE_OPTIONS};
+use crate::tracking::declare::options::definitions::{self, Declared};
 use crate::tracking::declare::options::follow;
 use crate::tracking::declare::{refusal, upkeep};
 use crate::tracking::keys::{own_keys, ranges, series};
 use crate::tracking::migrations::{first_values, follower_hints};
 use crate::tracking::scopes::{self, choice::Choice};
 use crate::tracking::table::{self, Tracked};
+use gundb_core::definitions::{SCHEMA_OPTIONS_SET, TABLE_OPTIONS_SET};
 use gundb_core::tracked::options::{TableOptions, listed};
 use pgrx::pg_sys::{self, Oid};
 
@@ -59,9 +60,9 @@ pub fn for_each_table(schema: &str, given: &TableOptions, is_dry_run: bool) -> R
     if !is_dry_run && held != before {
         if takes_back {
             ranges::release(schema)?;
-            definitions::take_back(schema, &[SCHEMA_OPTIONS])?;
+            definitions::take_back(schema, &[SCHEMA_OPTIONS_SET])?;
         }
-        catalog::define_for_table(SCHEMA_OPTIONS, schema, &held)?;
+        catalog::define_for_table(SCHEMA_OPTIONS_SET, schema, &held)?;
     }
     if let Some(history) = given.history.as_ref().filter(|_| !is_dry_run) {
         catalog::set_trust_note(&note, Some(&serde_json::json!(history).to_string()))?;
@@ -157,7 +158,7 @@ pub fn set(table: Oid, schema: &str, wanted: &TableOptions) -> Result<()> {
             take_back(&tracked, &options)?;
         }
         let declared = Declared { origin: origin.0, schema: schema.to_owned(), options };
-        catalog::define_for_table(TABLE_OPTIONS, &tracked.stream, &declared)?;
+        catalog::define_for_table(TABLE_OPTIONS_SET, &tracked.stream, &declared)?;
         table::invalidate(table);
         tracked = first_values::reread(&tracked)?;
     }
@@ -186,7 +187,7 @@ fn take_back(tracked: &Tracked, next: &TableOptions) -> Result<()> {
     if next.series.is_none() {
         drop_permission::allowed(|| catalog::drop_series_trigger(tracked.table))?;
     }
-    definitions::take_back(&tracked.stream, &[TABLE_OPTIONS])
+    definitions::take_back(&tracked.stream, &[TABLE_OPTIONS_SET])
 }
 
 fn history_name(tracked: &Tracked, wanted: &TableOptions) -> Option<String> {

@@ -5,19 +5,14 @@ use crate::error::Result;
 use crate::log::place::{self, Standing};
 use crate::pg::spi;
 use gundb_core::SiteId;
-use gundb_core::members::{Retirement, SITE_RETIRED};
+use gundb_core::definitions::{OPTIONS_TAKEN_BACK, SCHEMA_OPTIONS_SET, SITE_NUMBERED, SITE_RETIRED};
+use gundb_core::members::Retirement;
 use gundb_core::tracked::numbering::SiteNumbers;
 use gundb_core::tracked::options::TableOptions;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-pub const TABLE_OPTIONS: &str = "TableOptionsSet";
-pub const OPTIONS_CONFIRMED: &str = "TableOptionsConfirmed";
-pub const SCHEMA_OPTIONS: &str = "SchemaOptionsSet";
-const SITE_NUMBERED: &str = "SiteNumbered";
-const TAKEN_BACK: &str = "OptionsTakenBack";
-
-/// The data of [`TABLE_OPTIONS`].
+/// The data of [`TABLE_OPTIONS_SET`].
 #[derive(Serialize, Deserialize)]
 pub struct Declared {
     pub origin: Uuid,
@@ -25,7 +20,7 @@ pub struct Declared {
     pub options: TableOptions,
 }
 
-/// The data of [`OPTIONS_CONFIRMED`]: digests of the options that a site follows.
+/// The data of [`TABLE_OPTIONS_CONFIRMED`]: digests of the options that a site follows.
 #[derive(Serialize, Deserialize, PartialEq, Eq)]
 pub struct Confirmation {
     pub options: String,
@@ -52,7 +47,7 @@ struct Numbered {
     number: u32,
 }
 
-/// The data of [`TAKEN_BACK`]: the earlier definitions with its key and these types no longer count.
+/// The data of [`OPTIONS_TAKEN_BACK`]: the earlier definitions with its key and these types no longer count.
 #[derive(Serialize, Deserialize)]
 struct TakenBack {
     types: Vec<String>,
@@ -61,8 +56,8 @@ struct TakenBack {
 /// Returns the definitions of a key that have one of these types, and were not taken back.
 pub fn standing(key: &str, kinds: &[&str]) -> Result<Vec<TableDefinition>> {
     let mut standing = Vec::<TableDefinition>::new();
-    for definition in catalog::table_definitions(key, &[kinds, &[TAKEN_BACK]].concat())? {
-        if definition.kind != TAKEN_BACK {
+    for definition in catalog::table_definitions(key, &[kinds, &[OPTIONS_TAKEN_BACK]].concat())? {
+        if definition.kind != OPTIONS_TAKEN_BACK {
             standing.push(definition);
         } else if let Some(TakenBack { types }) = definition.data() {
             let is_of_any_site = definition.is_by_trusted_site()?;
@@ -87,7 +82,7 @@ pub fn is_alone() -> Result<bool> {
 
 pub fn take_back(key: &str, kinds: &[&str]) -> Result<()> {
     let types = kinds.iter().map(|kind| (*kind).to_owned()).collect();
-    catalog::define_for_table(TAKEN_BACK, key, &TakenBack { types })
+    catalog::define_for_table(OPTIONS_TAKEN_BACK, key, &TakenBack { types })
 }
 
 fn identities() -> Result<Vec<SiteId>> {
@@ -101,7 +96,7 @@ fn counting(key: &str, kind: &str) -> Result<Vec<TableDefinition>> {
 
 /// Returns the options that were given for each table of a schema.
 pub fn for_each_table(schema: &str) -> Result<TableOptions> {
-    let all = counting(schema, SCHEMA_OPTIONS)?.into_iter().filter_map(|one| one.data::<TableOptions>());
+    let all = counting(schema, SCHEMA_OPTIONS_SET)?.into_iter().filter_map(|one| one.data::<TableOptions>());
     let held = all.fold(TableOptions::default(), |earlier, later| later.after(&earlier));
     // A query never travels, whatever another site has written.
     Ok(TableOptions { check: None, history: None, stream: None, sequence: None, ..held })

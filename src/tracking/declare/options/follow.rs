@@ -8,12 +8,13 @@ use crate::error::Result;
 use crate::log::place::{Standing, standing};
 use crate::log::run;
 use crate::tracking::conflicts::rules;
-use crate::tracking::declare::options::definitions::{self, Confirmation, OPTIONS_CONFIRMED};
+use crate::tracking::declare::options::definitions::{self, Confirmation};
 use crate::tracking::declare::schema::rules::{self as schema_rules, Rules};
 use crate::tracking::keys::series;
 use crate::tracking::table::outdated_sites::gone_sites;
 use crate::tracking::table::{self, Tracked};
 use gundb_core::SiteId;
+use gundb_core::definitions::TABLE_OPTIONS_CONFIRMED;
 use gundb_core::tracked::options::TableOptions;
 use std::collections::BTreeSet;
 
@@ -43,7 +44,7 @@ pub fn confirm(tracked: &Tracked) -> Result<()> {
         if last.filter(had_quiet).is_some_and(|last| last.quiet != confirmation.quiet) {
             catalog::search_again(tracked.table)?;
         }
-        catalog::define_for_table(OPTIONS_CONFIRMED, &tracked.stream, &confirmation)?;
+        catalog::define_for_table(TABLE_OPTIONS_CONFIRMED, &tracked.stream, &confirmation)?;
         table::invalidate(tracked.table);
     }
     Ok(())

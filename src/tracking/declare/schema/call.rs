@@ -20,6 +20,7 @@ use crate::tracking::declare::schema::{surprises, waiting};
 use crate::tracking::keys::ledger::Keys;
 use crate::tracking::keys::ranges;
 use crate::tracking::table;
+use gundb_core::phrases::BLOCKS;
 use gundb_core::quantity;
 use gundb_core::sync::filter::Filter;
 use gundb_core::tracked::options::{EACH_TABLE, TableOptions};
@@ -322,7 +323,7 @@ impl Attempt {
                 _ => continue,
             };
             warnings.push(format!(
-                "sequence {} keeps blocks, whose keys do not rise with time, since {why}",
+                "sequence {} keeps {BLOCKS}, whose keys do not rise with time, since {why}",
                 sequence.label
             ));
         }

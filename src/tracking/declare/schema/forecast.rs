@@ -10,6 +10,7 @@ use crate::tracking::keys::ranges;
 use crate::tracking::merge::unique_columns;
 use crate::tracking::table::Tracked;
 use crate::tracking::table::column::{Column, Form};
+use gundb_core::phrases::{BLOCKS, GETS_NULL_IN, IN_A_CLASH, SKIP_IT};
 use gundb_core::tracked::FirstStep;
 use gundb_core::tracked::names::{
     is_named_like_number, is_named_like_reference, is_next_number, local_content, snake_case,
@@ -43,12 +44,12 @@ impl<'a> Forecast<'a> {
         if let Some(what) = local_content(&table.name)
             && catalog::foreign_keys_to(table.oid)?.is_empty()
         {
-            found.push(format!("skip it if it holds {what}"));
+            found.push(format!("{SKIP_IT} if it holds {what}"));
         }
         for column in tracked.columns.iter().filter(|column| !listed(&options.exclude).contains(&column.name)) {
             let name = &column.name;
             if column.form == Form::Smallint && !options.is_interleaved() && self.may_hold_keys(tracked, column) {
-                found.push(format!("if \"{name}\" holds keys, smallint is too small for the blocks of other sites"));
+                found.push(format!("if \"{name}\" holds keys, smallint is too small for the {BLOCKS} of other sites"));
             }
             if column.integer_max().is_some() && is_next_number(name) && !listed(&options.series).contains(name) {
                 found.push(format!("if \"{name}\" numbers documents, numbers repeat unless it is a series"));
@@ -58,7 +59,7 @@ impl<'a> Forecast<'a> {
             let fate = fate_in_clash(&table.name, tracked, constraint, options.clash)?;
             found.extend(
                 fate.map(|fate| {
-                    format!("in a clash in {}, the later row {fate}", tracked.constraints[constraint].name)
+                    format!("{IN_A_CLASH} in {}, the later row {fate}", tracked.constraints[constraint].name)
                 }),
             );
         }
@@ -139,7 +140,7 @@ fn fate_in_clash(
     Ok(Some(if first.is_some() && numbers().next().is_some() {
         "gets another number".to_owned()
     } else if let Some(column) = columns.iter().find(|column| column.may_be_null) {
-        format!("gets NULL in \"{}\"", name(&column.name))
+        format!("{GETS_NULL_IN} \"{}\"", name(&column.name))
     } else if let Some(column) = columns.iter().find(|column| column.marked_length_max.is_some()) {
         format!("gets a suffix in \"{}\"", name(&column.name))
     } else if numbers().any(|column| index.width == 1 || is_named_like_number(table, &column.name)) {

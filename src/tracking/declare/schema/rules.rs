@@ -6,8 +6,9 @@ use crate::log::run;
 use crate::pg::{advisory, spi};
 use crate::tracking::table::declarations::{Declarations, has_come_back, own_sites, stream_for};
 use gundb_core::SiteId;
+use gundb_core::definitions::SCHEMA_TRACKED;
 use gundb_core::sync::filter::Filter;
-use gundb_core::tracked::schema::{SCHEMA_TRACKED, SchemaDeclaration, SchemaDeclarations, is_skipped, table_of_stream};
+use gundb_core::tracked::schema::{SchemaDeclaration, SchemaDeclarations, is_skipped, table_of_stream};
 use uuid::Uuid;
 
 /// Namespace of the locks on schemas.

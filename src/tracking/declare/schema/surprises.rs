@@ -6,6 +6,7 @@ use crate::pg::boundary;
 use crate::tracking::declare::schema::request::chosen_columns;
 use crate::tracking::table::Tracked;
 use crate::tracking::table::column::is_crdt;
+use gundb_core::phrases::NO_SEQUENCE;
 use gundb_core::tracked::names::{is_counter, tree_columns};
 use gundb_core::tracked::options::{TableOptions, listed};
 use pgrx::PgLogLevel;
@@ -82,7 +83,7 @@ fn shared_columns(table: Oid, exclude: &BTreeSet<String>) -> Result<Vec<ColumnFa
 }
 
 fn key_warning(column: &ColumnFacts) -> String {
-    format!("no sequence feeds the key \"{}\", so two sites may give one key to different rows", column.name)
+    format!("{NO_SEQUENCE} the key \"{}\", so two sites may give one key to different rows", column.name)
 }
 
 fn large_object_warning(column: &ColumnFacts) -> String {

@@ -7,7 +7,7 @@ use crate::tracking::declare::schema::outcome::{Plan, TableResult};
 use crate::tracking::declare::schema::parents::Parents;
 use crate::tracking::declare::schema::request::Request;
 use crate::tracking::declare::schema::rules::{self, Rules};
-use gundb_core::tracked::TABLE_TRACKED;
+use gundb_core::definitions::TABLE_TRACKED;
 use pgrx::pg_sys::Oid;
 use std::collections::{BTreeMap, HashMap};
 

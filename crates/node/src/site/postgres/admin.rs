@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::SiteId;
-use gundb_core::members::SITE_RETIRED;
+use gundb_core::definitions::{SITE_ADMITTED, SITE_RETIRED};
 
 use crate::error::{Error, Result};
 use crate::site::admin::{
-    Admin, Admission, Code, Consumer, Difference, KeyBlock, ORDER_STATES, OrderSummary, Preview, Reached,
-    SITE_ADMITTED, Sharing, TableState,
+    Admin, Admission, Code, Consumer, Difference, KeyBlock, ORDER_STATES, OrderSummary, Preview, Reached, Sharing,
+    TableState,
 };
 use crate::site::admin::{SchemaState, ScopeState};
 use crate::site::inspect::VALUE_CHARS_MAX;

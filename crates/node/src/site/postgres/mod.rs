@@ -47,6 +47,7 @@ use std::sync::Arc;
 
 use gundb_core::bundle::Bundle;
 use gundb_core::health::Finding;
+use gundb_core::phrases::{ACCEPT_OWN, AN_UPCAST, NO_SCHEMA, TRACKED_TABLE};
 use gundb_core::report::SiteStatus;
 use gundb_core::{Chain, Clock, Dot, Hlc, SiteId, StreamId};
 use uuid::Uuid;
@@ -333,9 +334,8 @@ impl SiteReader for Database {
 
     /// The server has warned with the definition, of all views at once.
     fn path_warnings(&self, _: &str) -> Vec<String> {
-        let is_of_paths = |warning: &String| {
-            ["an upcast", "schema", "tracked table", "accept = own"].iter().any(|it| warning.contains(it))
-        };
+        let is_of_paths =
+            |warning: &String| [AN_UPCAST, NO_SCHEMA, TRACKED_TABLE, ACCEPT_OWN].iter().any(|it| warning.contains(it));
         self.connection.warnings().into_iter().filter(is_of_paths).collect()
     }
 

@@ -1,6 +1,7 @@
 //! The owner's writes as SQL.
 
 use gundb_core::forget::Decision;
+use gundb_core::phrases::{ADD_SHRINK_VIEWS, CALL_KEEP_VIEW};
 use gundb_replication::Counts;
 use serde_json::json;
 use uuid::Uuid;
@@ -105,8 +106,8 @@ fn set_retention(connection: &Connection, new: &NewRetention) -> Result<bool> {
     );
     let values = [Value::Text(&new.stream), Value::Maybe(keep.as_deref()), Value::Maybe(new.kept_by.as_deref())];
     let for_shell = |hint: String| {
-        hint.replace("add shrink_views => true", "run gundb stream retain with --shrink-views")
-            .replace("call gundb.keep_view", "run gundb view keep")
+        hint.replace(ADD_SHRINK_VIEWS, "run gundb stream retain with --shrink-views")
+            .replace(CALL_KEEP_VIEW, "run gundb view keep")
     };
     connection.value(&statement, &values).map_err(|error| Error { hint: error.hint.map(for_shell), ..error })
 }

@@ -15,12 +15,12 @@ use std::path::Path;
 use std::time::Duration;
 
 use gundb_core::SiteId;
+use gundb_core::definitions::TABLE_TRACKED;
 use gundb_core::forget::{self, Decision, ForgetError, Forgotten, Keep, LogMut, Request, Target};
 use gundb_core::log::Log;
 use gundb_core::members::Members;
 use gundb_core::retention::cut_to_restore;
 use gundb_core::stream_name::system_stream;
-use gundb_core::tracked::TABLE_TRACKED;
 use gundb_trust::Key;
 use uuid::Uuid;
 
