@@ -120,6 +120,8 @@ definition_types! {
     RETENTION_SET = RetentionSet, "retention/", Anybody, Everything;
     /// An administrator has approved a deletion. It only records that.
     DELETION_APPROVED = DeletionApproved, "retention/", Anybody, Everything;
+    /// Somebody has kept a view, or changed its kept state. The key ends with the id of its stream.
+    KEPT_STATE_CHANGED = KeptStateChanged, "kept/", Anybody, Everything;
     /// The time after which a table's history is cut.
     HISTORY_CLOSED = HistoryClosed, "retention/", Definer, Everything;
     /// A cut of a table's history. The key ends with the id of its stream.

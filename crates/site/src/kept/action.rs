@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use gundb_core::definitions::KEPT_STATE_CHANGED;
 use gundb_core::fold::KeptRow;
 use gundb_core::kept_state::KeptState;
 use gundb_core::log::{Log, NewEvent};
@@ -51,7 +52,7 @@ pub fn perform<B: Backend>(site: &mut B, view: &LocalView, action: &Action) -> R
     let [name, deed] = [view.name.clone(), deed].map(Json::String);
     site.define(NewEvent {
         id: Uuid::nil(),
-        kind: "KeptStateChanged".to_owned(),
+        kind: KEPT_STATE_CHANGED.to_owned(),
         key: Some(key_of(&view.stream)),
         data: format!(r#"{{"view": {name}, "state": "{id}", "action": {deed}}}"#),
         meta: "{}".to_owned(),
