@@ -1,183 +1,63 @@
 //! Access to gundb's own tables. SQL on them is written only in this module.
 //!
 //! Names are always qualified, so the search path has no effect. Statements that depend on the user's privileges run as
-//! the user. Those that gundb needs whoever appends run inside [`crate::pg::spi::as_owner`].
+//! the user. Those that gundb needs whoever appends run as the extension's owner. Each names its role in a `Query`.
+//!
+//! | folder or file | contents |
+//! |---|---|
+//! | `streams` | the tables, definitions and events of streams, and their consumers |
+//! | `epochs` | the clocks that stand for the contexts of events |
+//! | `views` | the definitions, tables and states of views |
+//! | `tracked` | the structure and triggers of tracked tables, and notes about them |
+//! | `peers` | the configuration and status of peers, and their events that wait |
+//! | `schema` | the steps of a schema that travels |
+//! | `erasure` | orders to forget, retention and cuts |
+//! | `argument` | conversion of gundb's values into statement arguments |
+//! | `denial` | refusals for lack of rights, each with the statement that gives the right |
+//! | `documents` | processing of JSON documents by PostgreSQL |
+//! | `extension` | the extension in this database: its owner, types and version |
+//! | `feature` | the features that the installed version of the extension has |
+//! | `health` | the queries behind the health checks |
+//! | `lock_wait` | lock waits with a deadline |
+//! | `lookup` | index lookups in gundb's own tables without a statement |
+//! | `monitored` | queries of the monitoring functions on gundb's own tables |
+//! | `query` | runs the catalog's statements |
+//! | `read_access` | the right to read all rows of a view or a table |
+//! | `self_check` | results of the self-check, and the statements with which it reads a view |
 
-mod applied;
 mod argument;
-mod comparisons;
-mod consumers;
-mod contacts;
-mod contested;
-mod cuts;
-mod deferred_updates;
-mod definers;
-mod definitions;
-mod delayed_rows;
 mod denial;
 mod documents;
-mod early;
-mod epoch_baselines;
-mod epoch_blocks;
-mod epoch_table;
 mod epochs;
+mod erasure;
 mod extension;
-mod failover;
 mod feature;
-mod forgotten;
 mod health;
-mod history_access;
-mod ignored;
-mod inbox;
 pub mod lock_wait;
 mod lookup;
-mod losses;
 mod monitored;
-mod names;
-mod noted_references;
-mod old_streams;
-mod orphans;
-mod parked;
-mod peer_clocks;
-mod peer_states;
 mod peers;
-mod place;
 mod query;
 mod read_access;
-mod reducers;
-mod referring_rows;
-mod reports;
-mod restamp;
-mod retention;
-mod runs;
-mod schema_entries;
-mod schema_facts;
-mod schema_lists;
-mod schema_notes;
-mod schema_objects;
-mod schema_roles;
-mod scope_children;
-mod scope_names;
-mod scopes;
-mod secrets;
+mod schema;
 mod self_check;
-mod shared_views;
-mod signatures;
-mod signs_of_life;
-mod spans;
-mod staged;
-mod step_rows;
 mod streams;
-mod tables;
-mod trackable;
 mod tracked;
-mod tracked_definitions;
-mod tracked_draws;
-mod tracked_drift;
-mod tracked_options;
-mod tracked_partitions;
-mod tracked_reach;
-mod tracked_references;
-mod tracked_rows;
-mod tracked_rules;
-mod tracked_schemas;
-mod tracked_sequences;
-mod tracked_upkeep;
-mod transfers;
-mod trust;
-mod upcasts;
-mod view_columns;
-mod view_kept;
-mod view_keys;
-mod view_notes;
-mod view_rows;
-mod view_states;
 mod views;
 
-pub use applied::*;
 pub use argument::*;
-pub use comparisons::*;
-pub use consumers::*;
-pub use contacts::*;
-pub use contested::*;
-pub use cuts::*;
-pub use deferred_updates::*;
-pub use definers::*;
-pub use definitions::*;
-pub use delayed_rows::*;
 pub use denial::*;
 pub use documents::*;
-pub use early::*;
-pub use epoch_blocks::*;
 pub use epochs::*;
+pub use erasure::*;
 pub use extension::*;
-pub use failover::*;
 pub use feature::Feature;
-pub use forgotten::*;
-pub use gundb_core::stream_name::group_of;
 pub use health::*;
-pub use history_access::*;
-pub use ignored::*;
-pub use inbox::*;
-pub use losses::*;
 pub use monitored::*;
-pub use names::*;
-pub use noted_references::*;
-pub use old_streams::*;
-pub use orphans::*;
-pub use parked::*;
-pub use peer_states::*;
 pub use peers::*;
-pub use place::*;
 pub use read_access::*;
-pub use reducers::*;
-pub use referring_rows::*;
-pub use reports::*;
-pub use restamp::*;
-pub use retention::*;
-pub use runs::*;
-pub use schema_entries::*;
-pub use schema_facts::*;
-pub use schema_lists::*;
-pub use schema_notes::*;
-pub use schema_objects::*;
-pub use schema_roles::*;
-pub use scope_children::*;
-pub use scopes::*;
-pub use secrets::{
-    conceal_statement, delete_peer_secrets, encrypt_secrets, lock_secrets, peer_secret, set_peer_secret,
-    set_site_secrets, site_secrets,
-};
+pub use schema::*;
 pub use self_check::*;
-pub use shared_views::*;
-pub use signatures::*;
-pub use signs_of_life::*;
-pub use spans::*;
-pub use staged::*;
-pub use step_rows::*;
 pub use streams::*;
-pub use tables::*;
-pub use trackable::*;
 pub use tracked::*;
-pub use tracked_definitions::*;
-pub use tracked_draws::*;
-pub use tracked_drift::*;
-pub use tracked_options::*;
-pub use tracked_partitions::*;
-pub use tracked_reach::*;
-pub use tracked_references::*;
-pub use tracked_rows::*;
-pub use tracked_rules::*;
-pub use tracked_schemas::*;
-pub use tracked_sequences::*;
-pub use tracked_upkeep::*;
-pub use transfers::*;
-pub use trust::*;
-pub use upcasts::*;
-pub use view_columns::*;
-pub use view_kept::*;
-pub use view_keys::*;
-pub use view_notes::*;
-pub use view_rows::*;
-pub use view_states::*;
 pub use views::*;

@@ -1,6 +1,6 @@
 //! Queries of the monitoring functions on gundb's own tables.
 
-use crate::catalog::peer_states::invited_sessions;
+use crate::catalog::peers::states::invited_sessions;
 use crate::catalog::{Feature, peer_records};
 use crate::error::Result;
 

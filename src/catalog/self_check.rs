@@ -2,9 +2,9 @@
 
 use crate::catalog::argument::texts;
 use crate::catalog::query::Query;
-use crate::catalog::tables::quote_identifier;
-use crate::catalog::view_keys::{has_new_key, key_as_text, unnested};
-use crate::catalog::view_rows::sql_type;
+use crate::catalog::streams::ddl::quote_identifier;
+use crate::catalog::views::keys::{has_new_key, key_as_text, unnested};
+use crate::catalog::views::rows::sql_type;
 use crate::catalog::{Feature, read_rows, table_label, text_array_arg};
 use crate::error::Result;
 use crate::pg::datum;

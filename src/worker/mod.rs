@@ -37,6 +37,9 @@
 //!
 //! Unsafe: background workers.
 
+// A chore that the list in `schedule` lacks is never constructed.
+#![deny(dead_code)]
+
 mod callers;
 mod child;
 mod chore;

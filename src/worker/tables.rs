@@ -21,7 +21,7 @@ use crate::tracking::{merge, table};
 use crate::worker::chore::{chore, log_failure};
 use crate::worker::pass::{Chore, Pass, Touched};
 use crate::worker::transaction::transaction;
-use gundb_core::stream_name::SYSTEM_STREAM;
+use gundb_core::stream_name::{SYSTEM_STREAM, group_of};
 use gundb_core::tracked::options::TableOptions;
 use gundb_core::{Clock, SiteId};
 use pgrx::pg_sys::{self, Oid};
@@ -130,7 +130,7 @@ impl KeyBlocks {
     /// Lists the tables to check. Returns false during a restore.
     fn begin_round(&mut self) -> Result<bool> {
         let mut tables = Vec::new();
-        let groups = BTreeSet::from_iter(self.streams.iter().filter_map(|it| catalog::group_of(it).map(str::to_owned)));
+        let groups = BTreeSet::from_iter(self.streams.iter().filter_map(|it| group_of(it).map(str::to_owned)));
         for group in groups {
             self.streams.extend(catalog::scoped_with("group", &group)?);
         }

@@ -14,6 +14,7 @@ use crate::state::shared::DatabaseSlot;
 use crate::worker::chore::chore;
 use crate::worker::pass::{Chore, Pass};
 use gundb_core::StreamId;
+use gundb_core::stream_name::group_of;
 use gundb_site::cutting::{Cutter, Cutting};
 use gundb_site::{Duty, Host, Outcome, Pace, Step};
 use std::collections::BTreeSet;
@@ -52,7 +53,7 @@ impl Chore for Upkeep {
     fn news(&mut self, pass: &Pass) -> Result<()> {
         let mine = pass.mine;
         self.duties.news(pass.streams());
-        let scopes = pass.streams().iter().filter(|name| catalog::group_of(name).is_some());
+        let scopes = pass.streams().iter().filter(|name| group_of(name).is_some());
         let scopes = BTreeSet::from_iter(scopes.map(|name| StreamId::of_name(name)));
         for (site, key) in mine.take_refused_keys().into_iter() {
             chore("note a refused key", || keyring::decide(|keys| gundb_trust::refused_key(keys, site, key)))?;

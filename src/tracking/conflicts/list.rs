@@ -18,6 +18,7 @@ use crate::tracking::conflicts::overlaps;
 use crate::tracking::past::histories::{Histories, History, each_history, with_histories};
 use crate::tracking::table::event_text::text_for;
 use crate::tracking::table::{self, Tracked};
+use gundb_core::stream_name::group_of;
 use gundb_core::tracked::{CLOSES, Change, ConflictKind, Loss, RowConflict, UPDATED};
 use gundb_core::{Hlc, Json, StreamId};
 use pgrx::pg_sys::{self, Datum, Oid};
@@ -69,7 +70,7 @@ fn parts_to_list(tracked: &Tracked) -> Result<Vec<Tracked>> {
             let streams = catalog::current_streams()?;
             let mut found = Vec::new();
             for one in catalog::streams_with_cuts()?.into_iter().filter_map(|id| streams.by_id(id)) {
-                if catalog::group_of(&one.name).is_some() && !catalog::keys_with_repeated_ids(one.table)?.is_empty() {
+                if group_of(&one.name).is_some() && !catalog::keys_with_repeated_ids(one.table)?.is_empty() {
                     found.push(one.stream);
                 }
             }

@@ -15,6 +15,7 @@ use crate::tracking::table::{self, Tracked};
 use crate::view::lock;
 use gundb_core::SiteId;
 use gundb_core::definitions::{SCOPES_LISTED, TABLE_SCOPED};
+use gundb_core::stream_name::group_of;
 use pgrx::pg_sys::{self, Oid};
 
 /// Tells all sites of the scopes of a table that is being begun, whose properties are the names of its columns.
@@ -101,7 +102,7 @@ pub fn scoping(
 
 pub fn declare(table: Oid, stream: &str, scoping: &Scoping) -> Result<()> {
     let streams = catalog::known_streams()?;
-    let taken = streams.iter().find(|one| catalog::group_of(one) == Some(&scoping.group));
+    let taken = streams.iter().find(|one| group_of(one) == Some(&scoping.group));
     if let Some(taken) = taken.filter(|_| catalog::scoped_with("group", &scoping.group).is_ok_and(|all| all.is_empty()))
     {
         return Err(unfit(table, &format!("stream \"{taken}\" is no scope"))?.hint("Choose another group.").into());

@@ -12,6 +12,7 @@ use crate::view::online_build::with_stream;
 use crate::{settings, sql_function};
 use gundb_core::Clock;
 use gundb_core::health::{Code, Problem};
+use gundb_core::stream_name::group_of;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
@@ -50,7 +51,7 @@ fn held(part: &Tracked) -> Result<Clock> {
 pub fn problems(tracked: &Tracked) -> Result<Option<Problem>> {
     let Some(group) = tracked.scoping().map(|scoping| &scoping.group) else { return Ok(None) };
     let (streams, accepted) = (catalog::current_streams()?, settings::scopes_max());
-    let count = streams.iter().filter(|stream| catalog::group_of(&stream.name) == Some(group)).count() as u64;
+    let count = streams.iter().filter(|stream| group_of(&stream.name) == Some(group)).count() as u64;
     if count <= accepted || !is_hub(tracked)? {
         return Ok(None);
     }

@@ -2,6 +2,7 @@
 
 use crate::error::Result;
 use crate::{catalog, monitoring};
+use gundb_core::stream_name::group_of;
 use std::time::Duration;
 
 /// Time after which a write looks at the peers' own filters again. They come with a hello, which tells no session.
@@ -15,7 +16,7 @@ pub fn is_sent_to_nobody(stream: &str) -> Result<bool> {
 /// Returns true if another site has a scope that no link of this site brings.
 pub fn lacks_scopes() -> Result<bool> {
     let links = all()?;
-    let mut scopes = catalog::known_streams()?.into_iter().filter(|name| catalog::group_of(name).is_some());
+    let mut scopes = catalog::known_streams()?.into_iter().filter(|name| group_of(name).is_some());
     Ok(scopes.any(|scope| !links.iter().any(|link| link.brings(&scope))))
 }
 

@@ -14,6 +14,7 @@ use crate::tracking::table::conversion::read;
 use crate::tracking::table::declarations::Scoping;
 use crate::tracking::table::row_text::Row;
 use crate::tracking::table::{self, Part, Tracked};
+use gundb_core::stream_name::group_of;
 use gundb_core::{StreamId, StreamName};
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::collections::{BTreeMap, BTreeSet};
@@ -93,7 +94,7 @@ impl Tracked {
         match &self.declarations.scoping {
             None => (stream == self.stream).then(|| self.clone()),
             Some(Scoping { group, .. }) => {
-                (catalog::group_of(stream) == Some(group)).then(|| self.with_part(Part::Scope(stream.to_owned())))
+                (group_of(stream) == Some(group)).then(|| self.with_part(Part::Scope(stream.to_owned())))
             }
         }
     }
@@ -170,7 +171,7 @@ impl Tracked {
 
 /// Returns the own stream of the table that a key of a stream may belong to.
 pub fn own_stream<'a>(stream: &'a str, key: &'a str) -> Result<&'a str> {
-    let Some((prefix, _)) = catalog::group_of(stream).and(key.split_once('/')) else { return Ok(stream) };
+    let Some((prefix, _)) = group_of(stream).and(key.split_once('/')) else { return Ok(stream) };
     Ok(if catalog::scoped_in(stream)?.iter().any(|name| name == prefix) { prefix } else { stream })
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use gundb_core::definitions::KEPT_STATE_CHANGED;
+use gundb_core::definitions::{DefinitionType, KEPT_STATE_CHANGED};
 use gundb_core::fold::KeptRow;
 use gundb_core::kept_state::KeptState;
 use gundb_core::log::{Log, NewEvent};
@@ -110,7 +110,7 @@ fn lost_states<L: Log>(log: &L, stream: &str) -> Result<BTreeMap<String, Uuid>, 
 }
 
 fn key_of(stream: &str) -> String {
-    format!("kept/{}", StreamId::of_name(stream))
+    format!("{}{}", DefinitionType::KeptStateChanged.key_prefix(), StreamId::of_name(stream))
 }
 
 /// Empties the kept states of a stream whose events are all deleted.

@@ -10,6 +10,7 @@ use crate::tracking::scopes::streams::is_hub;
 use crate::tracking::table::declarations::own_sites;
 use crate::tracking::table::{Part, Tracked};
 use gundb_core::milliseconds::DAY_MS;
+use gundb_core::stream_name::group_of;
 use gundb_core::tracked::{Action, Change, Departure, other_half};
 use gundb_core::{SiteId, StreamId};
 use std::cell::RefCell;
@@ -121,7 +122,7 @@ pub fn lacks_insert(part: &Tracked, key: &str, delete: &Change) -> Result<bool> 
     if !is_hub(part)? || is_found()? {
         return Ok(false);
     }
-    let is_of_group = |name: &String| catalog::group_of(name) == Some(&scoping.group);
+    let is_of_group = |name: &String| group_of(name) == Some(&scoping.group);
     let is_closed = |histories: &Histories| {
         let covers = histories.cut.as_ref().is_some_and(|cut| delete.mark.hlc < cut.before);
         Ok((covers && !catalog::holes(Some(StreamId::of_name(&histories.stream.name)))?.is_empty()).then_some(()))

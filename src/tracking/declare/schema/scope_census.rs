@@ -9,6 +9,7 @@ use crate::tracking::declare::schema::lock_budget::{self, LOCKS_PER_SCOPE};
 use crate::tracking::declare::schema::scope_forecast::{expected_links, is_readable, scope_of};
 use crate::tracking::scopes::choice::{Choice, Choices, Doubt};
 use crate::tracking::table;
+use gundb_core::stream_name;
 use gundb_core::tracked::scope;
 use gundb_core::{StreamName, quantity};
 use std::collections::BTreeMap;
@@ -82,8 +83,8 @@ fn group_of(choices: &Choices, table: &str) -> Option<(String, bool)> {
 
 /// Warns of each group that gets new scopes, and then has more than are accepted.
 fn warn_of_many<'a>(all: impl Iterator<Item = &'a String>, new: impl Iterator<Item = &'a String>) -> Result<()> {
-    let mut counts = BTreeMap::from_iter(new.filter_map(|stream| Some((catalog::group_of(stream)?, 0))));
-    all.filter_map(|stream| catalog::group_of(stream))
+    let mut counts = BTreeMap::from_iter(new.filter_map(|stream| Some((stream_name::group_of(stream)?, 0))));
+    all.filter_map(|stream| stream_name::group_of(stream))
         .for_each(|group| counts.get_mut(group).into_iter().for_each(|it| *it += 1));
     for (group, count) in counts.into_iter().filter(|(_, count)| *count > settings::scopes_max()) {
         let message = format!("group {group} gets {count} scopes, but gundb.scopes_max is {}", settings::scopes_max());

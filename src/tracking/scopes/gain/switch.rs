@@ -29,6 +29,7 @@ use crate::tracking::table::declarations::{Declarations, Gained, Scoping};
 use crate::tracking::table::row_text::Content;
 use crate::tracking::table::{self, Part, Tracked};
 use crate::view::lock;
+use gundb_core::stream_name::group_of;
 use gundb_core::{StreamId, quantity};
 use pgrx::pg_sys::{self, Oid};
 use std::rc::Rc;
@@ -190,7 +191,7 @@ pub fn catch_up_now(one: &Tracked) -> Result<bool> {
     let switching = |it: &Rc<Tracked>| Some((Rc::clone(it), it.declarations.gaining.as_ref()?.parent.is_some()));
     lock(&Vec::from_iter(due.iter().filter_map(switching)))?;
     let streams = catalog::current_streams()?;
-    let held = streams.iter().filter(|stream| catalog::group_of(&stream.name) == Some(group));
+    let held = streams.iter().filter(|stream| group_of(&stream.name) == Some(group));
     let held = Vec::from_iter(held.map(|stream| Part::Scope(stream.name.clone())));
     let parent = |tracked: &Tracked| tracked.declarations.declared_scoping()?.parent.clone();
     while let Some(at) = due.iter().position(|it| due.iter().all(|other| Some(&other.stream) != parent(it).as_ref())) {
