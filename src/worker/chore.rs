@@ -59,3 +59,8 @@ pub fn log_failure(what: &str, sqlstate: &str, message: &str) -> Result<()> {
     line(PgLogLevel::LOG, &format!("error {sqlstate}; log_min_messages = debug1 shows its text"))?;
     line(PgLogLevel::DEBUG1, message)
 }
+
+/// Writes a line to the log.
+pub fn log(message: String) -> Result<()> {
+    report(PgLogLevel::LOG, Error::new(state::COMPLETED, message))
+}

@@ -9,6 +9,7 @@ use crate::log::run::now_ms;
 use crate::replication;
 use crate::replication::peer::Options;
 use crate::settings;
+use crate::worker::chore::log;
 use crate::worker::compare::Comparisons;
 use crate::worker::copy_detection::Inquiry;
 use crate::worker::event_loop;
@@ -266,7 +267,7 @@ impl PeerConnection {
         (note.error, note.is_gap) = (Some(why.clone()), false);
         if self.said != why {
             let name = &self.peer.name;
-            crate::worker::log(format!("gundb: no session with peer \"{name}\": {why}"))?;
+            log(format!("gundb: no session with peer \"{name}\": {why}"))?;
             self.said = why;
         }
         Ok(())
@@ -481,7 +482,7 @@ impl PeerConnection {
         let Some(reason) = self.violations.add(why) else { return Ok(()) };
         let name = &self.peer.name;
         transaction(|| replication::pause(name, &reason))?;
-        crate::worker::log(format!("gundb: peer \"{name}\" is paused: {reason}"))
+        log(format!("gundb: peer \"{name}\" is paused: {reason}"))
     }
 
     fn call(&mut self, network: &mut Network, call: CallId, request: Request, now: Instant) -> Result<()> {

@@ -5,6 +5,7 @@ use crate::catalog::{Peer, PlaceDecision};
 use crate::error::Result;
 use crate::replication::{self, copy_detection};
 use crate::settings;
+use crate::worker::chore::log;
 use crate::worker::transaction::transaction;
 use gundb_core::copy_detection::{
     ASK_EVERY, ASK_HELD_EVERY, Absence, Answer, Change, Decision, PATIENCE, decide, decode_answer,
@@ -86,12 +87,12 @@ impl Asking {
         let decision = if is_held { PlaceDecision::TakenOver } else { PlaceDecision::Free { is_verified } };
         if transaction(|| copy_detection::try_settle(decision))? {
             if is_held {
-                super::log("gundb: exchanging events again, because the other copy of this site is gone".into())?;
+                log("gundb: exchanging events again, because the other copy of this site is gone".into())?;
             }
             return Ok(true);
         }
         if self.retry_at.replace(Instant::now() + RETRY_AFTER).is_none() {
-            super::log("gundb: exchanging no events yet, because a lock keeps sequences from skipping ahead".into())?;
+            log("gundb: exchanging no events yet, because a lock keeps sequences from skipping ahead".into())?;
         }
         Ok(false)
     }

@@ -81,7 +81,6 @@ use gundb_core::Hlc;
 use notices::Notices;
 use pass::{Commits, Pass, Touched};
 use peers::Peers;
-use pgrx::PgLogLevel;
 use pgrx::pg_sys::{self, Datum, Oid};
 use schedule::Schedule;
 use std::sync::atomic::{Ordering, fence};
@@ -248,11 +247,6 @@ fn work(mine: &DatabaseSlot) -> Result<bool> {
             return Ok(false);
         }
     }
-}
-
-/// Writes a line to the log.
-fn log(message: String) -> Result<()> {
-    boundary::report(PgLogLevel::LOG, Error::new(state::COMPLETED, message))
 }
 
 unsafe extern "C-unwind" fn leave(_code: i32, database: Datum) {

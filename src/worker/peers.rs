@@ -14,6 +14,7 @@ use crate::replication::keyring;
 use crate::replication::peer::Options;
 use crate::settings;
 use crate::state::shared::DatabaseSlot;
+use crate::worker::chore::log;
 use crate::worker::compare;
 use crate::worker::connection::PeerConnection;
 use crate::worker::copy_detection::{Asking, Cause};
@@ -218,7 +219,7 @@ impl Peers {
             Decision::Hold => {
                 let witness = inquiries.iter().find(|(_, inquiry)| matches!(inquiry.answer(now), Answer::Alive(_)));
                 let witness = witness.map_or("", |(name, _)| name);
-                super::log(format!(
+                log(format!(
                     "gundb: exchanging no events, because peer \"{witness}\" has a session with another copy of this \
                      site"
                 ))?;
