@@ -10,6 +10,7 @@ mod clock_laws;
 mod compare;
 mod crdt_laws;
 mod decimals;
+mod duties;
 mod epochs;
 mod folds;
 mod golden;

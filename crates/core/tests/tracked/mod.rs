@@ -1,10 +1,13 @@
 //! Tracked tables: rows against a specification, conflicts, clashes and blocks of keys.
 
+mod clash_rounds;
 mod clashes;
 mod conflicts;
+mod holdovers;
 mod key_blocks;
 mod layouts;
 mod network;
+mod own_keys;
 mod rows;
 mod specification;
 mod steps;
