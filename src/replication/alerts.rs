@@ -40,12 +40,15 @@ pub fn renew() -> Result<KeptAlerts> {
     Ok(made)
 }
 
-/// Returns whether the costly checks are due within some time. None unless they are slow, and reports are being made.
-pub fn are_slow_checks_due(mine: &shared::DatabaseSlot, within: Duration) -> Option<bool> {
+/// Returns true if the checks are slow, and somebody has had a report lately.
+pub fn are_slow_checks_wanted(mine: &shared::DatabaseSlot) -> bool {
     let callers = *mine.callers.lock();
-    let now_ms = run::now_ms();
-    let are_wanted = callers.are_checks_slow && now_ms.abs_diff(callers.reported_ms) < AT_REST_MS;
-    are_wanted.then(kept).flatten().map(|kept| kept.is_due(now_ms + within.as_millis() as u64))
+    callers.are_checks_slow && run::now_ms().abs_diff(callers.reported_ms) < AT_REST_MS
+}
+
+/// Returns true if a report would renew the kept alerts within this time.
+pub fn are_checks_due(within: Duration) -> bool {
+    kept().is_some_and(|kept| kept.is_due(run::now_ms() + within.as_millis() as u64))
 }
 
 fn findings(is_chosen: fn(Check) -> bool) -> Result<Vec<Finding>> {

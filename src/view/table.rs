@@ -26,7 +26,7 @@ pub struct ViewTable {
     pub strict: bool,
     pub view: View,
     pub shape: Shape,
-    /// The upcasts that the view was built with.
+    /// The input that the view was built with.
     pub input: Rc<ViewInput>,
     pub record: ViewRecord,
     /// Probable misspellings in the events that this backend has read for the view.

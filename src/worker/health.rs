@@ -28,12 +28,12 @@ impl HealthChecks {
 
 impl Chore for HealthChecks {
     fn next_at(&self, mine: &DatabaseSlot) -> Option<Instant> {
-        alerts::are_slow_checks_due(mine, LEAD).map(|_| self.look_at)
+        alerts::are_slow_checks_wanted(mine).then_some(self.look_at)
     }
 
     fn run(&mut self, pass: &mut Pass) -> Result<()> {
         self.checker.take_if(|checker| !checker.is_running() && checker.begun.elapsed() > LEAD);
-        if self.checker.is_none() && alerts::are_slow_checks_due(pass.mine, LEAD) == Some(true) {
+        if self.checker.is_none() && alerts::are_checks_due(LEAD) {
             self.checker = Child::start("gundb health", "gundb_health_main", Oid::INVALID);
         }
         self.look_at = pass.now + LEAD / 2;

@@ -79,12 +79,12 @@ impl Chore for Migrations {
         self.held_until.or(self.look_at)
     }
 
-    fn run(&mut self, pass: &mut Pass) -> Result<()> {
+    fn run(&mut self, _: &mut Pass) -> Result<()> {
         let ended = self.current.as_ref().and_then(Attempts::failure);
         let is_running = self.current.as_ref().is_some_and(|it| it.child.is_some());
         self.look_at = match chore("follow the schema", || look(ended, is_running))? {
             Some(look) => self.act(look)?,
-            None => Some(pass.now + SOON),
+            None => Some(Instant::now() + SOON),
         };
         Ok(())
     }

@@ -228,7 +228,7 @@ fn work(mine: &DatabaseSlot) -> Result<bool> {
         let generation = mine.peers_generation();
         chores.run_due(&mut Pass {
             mine,
-            now: Instant::now(),
+            now,
             commits: commits.as_ref(),
             are_peers_changed: peers_generation.replace(generation) != Some(generation),
             touched: Touched::default(),

@@ -49,11 +49,20 @@ pub struct RuleChecks {
     /// True if rows may have changed since the last check began.
     has_news: bool,
     checker: Option<Child>,
+    /// Time of the next look at that process. Its end sets the latch, but any wait for a lock resets that.
+    poll_at: Instant,
 }
 
 impl RuleChecks {
     pub fn new(now: Instant) -> RuleChecks {
-        RuleChecks { look_at: now + LOOK_EVERY, rested: now, has_rules: false, has_news: false, checker: None }
+        RuleChecks {
+            look_at: now + LOOK_EVERY,
+            rested: now,
+            has_rules: false,
+            has_news: false,
+            checker: None,
+            poll_at: now,
+        }
     }
 }
 
@@ -71,13 +80,16 @@ impl Chore for RuleChecks {
         Ok(())
     }
 
-    /// The end of the process wakes the worker.
     fn next_at(&self, _: &DatabaseSlot) -> Option<Instant> {
-        self.checker.is_none().then_some(self.look_at.max(self.rested))
+        Some(if self.checker.is_some() { self.poll_at } else { self.look_at.max(self.rested) })
     }
 
     fn run(&mut self, pass: &mut Pass) -> Result<()> {
         let now = pass.now;
+        if self.checker.is_some() {
+            self.poll_at = now + SOON;
+            return Ok(());
+        }
         let all = chore("look for rules to check", catalog::table_rules)?;
         self.has_rules = all.as_ref().is_none_or(|all| !all.is_empty());
         let is_due = all.as_ref().is_none_or(|all| all.iter().any(|rule| self.has_news || is_due(rule)));

@@ -38,10 +38,12 @@ impl Schedule {
     pub fn run_due(&mut self, pass: &mut Pass) -> Result<()> {
         for (chore, rested) in &mut self.0 {
             chore.news(pass)?;
+            pass.now = Instant::now();
             if *rested <= pass.now && chore.next_at(pass.mine).is_some_and(|at| at <= pass.now) {
                 chore.run(pass)?;
-                let begun = core::mem::replace(&mut pass.now, Instant::now());
-                *rested = pass.now + Timer::rest(pass.now - begun, chore.rest());
+                let took = pass.now.elapsed();
+                pass.now += took;
+                *rested = pass.now + Timer::rest(took, chore.rest());
             }
         }
         Ok(())

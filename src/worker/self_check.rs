@@ -49,9 +49,9 @@ impl Chore for SelfCheck {
         Some(self.since + Duration::from_millis(self.pause_ms.min(settings::self_check_interval_ms())))
     }
 
-    fn run(&mut self, pass: &mut Pass) -> Result<()> {
+    fn run(&mut self, _: &mut Pass) -> Result<()> {
         self.pause_ms = self.step()?;
-        self.since = pass.now;
+        self.since = Instant::now();
         Ok(())
     }
 

@@ -9,7 +9,7 @@ use crate::id::SiteId;
 use crate::stream_name::SYSTEM_STREAM;
 use crate::sync::filter::Filter;
 
-/// The data of [`SCHEMA_TRACKED`]. It replaces the site's earlier declarations.
+/// The data of [`SCHEMA_TRACKED`](crate::definitions::SCHEMA_TRACKED). It replaces the site's earlier declarations.
 #[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(default)]
 pub struct SchemaDeclaration {

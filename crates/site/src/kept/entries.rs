@@ -59,7 +59,7 @@ pub struct Kept<'a> {
 }
 
 impl<'a> Kept<'a> {
-    /// Returns None if the view, which was built with these upcasts, is not kept.
+    /// Returns None if the view, which was built with this input, is not kept.
     pub fn of(view: &'a View, input: &ViewInput) -> Option<Kept<'a>> {
         input.kept.map(|id| Kept { id, view })
     }

@@ -46,7 +46,7 @@ pub struct LocalView {
     pub view: View,
     /// The rules of its query, or its filter, as they are stored.
     pub rules: Option<String>,
-    /// The upcasts that it was built with, and the id of its kept state.
+    /// The input that it was built with, which has the id of its kept state.
     pub input: ViewInput,
 }
 

@@ -12,7 +12,7 @@ use gundb_core::tracked::options::TableOptions;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-/// The data of [`TABLE_OPTIONS_SET`].
+/// The data of `TableOptionsSet`.
 #[derive(Serialize, Deserialize)]
 pub struct Declared {
     pub origin: Uuid,
@@ -20,7 +20,7 @@ pub struct Declared {
     pub options: TableOptions,
 }
 
-/// The data of [`TABLE_OPTIONS_CONFIRMED`]: digests of the options that a site follows.
+/// The data of `TableOptionsConfirmed`: digests of the options that a site follows.
 #[derive(Serialize, Deserialize, PartialEq, Eq)]
 pub struct Confirmation {
     pub options: String,
