@@ -120,7 +120,7 @@ use crate::store::lazy_file::{Anchor, LazyFile};
 use crate::store::reader::{ReadSnapshot, Reader, WriteTables};
 use crate::store::shutdown_token::TokenPaths;
 use crate::store::tables::STREAM;
-use crate::store::writer::{File, Open, Shared, Thread, Writer};
+use crate::store::writer::{File, FreePages, Open, Shared, Thread, Writer};
 use crate::store::writer_state::WriterState;
 use crate::view::self_check::Schedule;
 use gundb_site::delivery::Peers;
@@ -319,6 +319,7 @@ impl Edge {
             open,
             anchor,
             has_failed: false,
+            free_pages: FreePages::None,
             has_lazy_appends: false,
             loss: None,
             state,

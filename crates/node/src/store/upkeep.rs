@@ -9,11 +9,12 @@ use std::convert::Infallible;
 use std::io::Write;
 use std::time::{Duration, Instant};
 
+use gundb_site::dropping::Deleted;
 use gundb_site::{Duty, Host, Outcome, Pace, Step, Timer, Upkeep};
 
 use crate::error::{Error, Result};
 use crate::store::transaction::{StoreTransaction, now_ms};
-use crate::store::writer::{Thread, Timers};
+use crate::store::writer::{FreePages, Thread, Timers};
 use crate::view::{contested, follow_shared, self_check};
 
 const PACE: Pace = Pace {
@@ -76,6 +77,7 @@ impl Thread {
             timers.duties.wake_all();
         }
         let Ok(()) = run(&mut timers.duties, &mut pass);
+        pass.shrink_file();
         if has_news {
             pass.do_chores();
             let pause = pass.thread.walks.pause();
@@ -128,6 +130,23 @@ impl Pass<'_> {
         self.call(task.to_owned(), task.to_owned(), call)
     }
 
+    /// Compacts the file after events were dropped, if the disk is short. redb takes the smallest free block first,
+    /// also beyond the end of the file, so an append could fail although most of the file is free.
+    fn shrink_file(&mut self) {
+        const TASK: &str = "compact the file";
+        let Thread { free_pages, reserve, shared, has_failed, .. } = &mut *self.thread;
+        if *free_pages != FreePages::Final || *has_failed {
+            return;
+        }
+        reserve.release_if_needed();
+        let outcome = if reserve.is_disk_short() { shared.compact() } else { Ok(true) };
+        if !matches!(outcome, Ok(false)) {
+            *free_pages = FreePages::None;
+            *has_failed = outcome.is_err();
+            self.results.insert(TASK.to_owned(), outcome.err().map(|error| (TASK.to_owned(), error)));
+        }
+    }
+
     fn do_chores(&mut self) {
         // An earlier release may have stored their definitions, or their author may have become trusted since.
         self.chore("follow shared views", follow_shared);
@@ -153,7 +172,13 @@ impl Host for Pass<'_> {
         // A round of deleting is about one stream, so its success says nothing of the others.
         let duty = if step.duty() == Duty::Deletion { step.to_string() } else { format!("{:?}", step.duty()) };
         let owned = step.clone();
-        Ok(self.call(duty, step.to_string(), move |writing| owned.run(writing)))
+        let outcome = self.call(duty, step.to_string(), move |writing| owned.run(writing));
+        self.thread.free_pages = match (&outcome, self.thread.free_pages) {
+            (Some(Outcome::Deleted(Deleted::Some(..))), _) => FreePages::Growing,
+            (Some(Outcome::Deleted(Deleted::Nothing)), FreePages::Growing) => FreePages::Final,
+            (_, unchanged) => unchanged,
+        };
+        Ok(outcome)
     }
 
     fn log(&mut self, line: &str) -> Result<(), Infallible> {

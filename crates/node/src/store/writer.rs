@@ -14,7 +14,7 @@ use gundb_core::retry::RetrySchedule;
 use gundb_core::{Clock, Hlc, Run, SiteId};
 use gundb_replication::Listener;
 use gundb_site::{Timer, Upkeep};
-use redb::{Database, ReadOnlyDatabase, ReadableDatabase, WriteTransaction};
+use redb::{CompactionError, Database, ReadOnlyDatabase, ReadableDatabase, WriteTransaction};
 
 use crate::error::{Error, Kind, Result};
 use crate::store::apply;
@@ -120,6 +120,16 @@ impl Shared {
         });
         *file = Some(File::Write(catch_corruption(open)?));
         Ok(())
+    }
+
+    /// Returns free pages to the file system. Returns false if a reader prevents that now.
+    pub fn compact(&self) -> Result<bool> {
+        let mut file = self.file.write().unwrap_or_else(PoisonError::into_inner);
+        let Some(File::Write(database)) = &mut *file else { return Ok(false) };
+        catch_corruption(|| match database.compact() {
+            Err(CompactionError::TransactionInProgress) => Ok(false),
+            other => Ok(other.map(|_| true)?),
+        })
     }
 
     fn publish(&self, state: &WriterState) {
@@ -260,6 +270,7 @@ pub struct Thread {
     pub reserve: super::reserve::Reserve,
     /// True after a storage failure. Only reopening the file shows what is left of the last transaction.
     pub has_failed: bool,
+    pub free_pages: FreePages,
     /// True while acknowledged appends are not yet on disk.
     pub has_lazy_appends: bool,
     /// The failure by which such appends were lost.
@@ -270,6 +281,16 @@ pub struct Thread {
     pub walks: Schedule,
     pub directory: Option<PathBuf>,
     pub failures: Arc<Failures>,
+}
+
+/// The pages that dropped events have left in the file.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum FreePages {
+    None,
+    /// More events are being dropped.
+    Growing,
+    /// They go back to the file system if the disk is short.
+    Final,
 }
 
 /// Times of the thread's upkeep.

@@ -205,6 +205,8 @@ async fn device_with_a_full_disk_sends_all_and_makes_room() {
     }
     assert_eq!(world.hub.number("SELECT count(*) FROM sales").await, appended as i64);
     world.device("gateway", &["stream", "approve-deletion", "sales"]);
+    let bytes = std::fs::metadata(format!("{}/gundb.redb", gateway.at)).unwrap().len();
+    assert!(bytes < 1 << 20, "the file still has {bytes} bytes");
     assert!(append(400));
 }
 
