@@ -91,7 +91,7 @@ pub fn advise(schema: &Schema, holds: &dyn Fn(Rule<'_>) -> Result<bool>, has_all
         proposals.extend(advice.proposals);
     }
     profile.questions = questions::ask(proposals, &schema.site);
-    notes.extend(scopes::note(schema));
+    profile.notes.extend(scopes::note(schema));
     profile.notes.extend(
         notes::of_nulls(schema).into_iter().chain([HISTORY, TRANSACTIONS, POLLING, OUTSIDE].map(str::to_owned)),
     );

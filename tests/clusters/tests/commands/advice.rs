@@ -229,10 +229,11 @@ async fn owner_gets_the_same_harmless_advice_for_each_spelling() {
                 site.run(&transaction.replace('#', round)).await;
             }
         }
-        let profile = advice(&store);
+        let mut profile = advice(&store);
+        has(profile["options"]["access"]["check"]["no circle by via"].take().to_string(), "IN (b.");
         let options = r#"{
             "*": {"keys": "interleaved", "sites": 8},
-            "access": {"references": {"via": "access"}},
+            "access": {"references": {"via": "access"}, "check": {"no circle by via": null}},
             "membership": {"references": {"person$id": "person"}, "unique": [["list$id", "person$id"]]}}"#;
         assert_eq!(profile["options"], serde_json::from_str::<Value>(&spelt(options)).unwrap(), "{profile:#}");
         let asked = [
