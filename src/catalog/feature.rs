@@ -23,10 +23,10 @@ pub enum Feature {
     Forgetting,
     /// The table of the system stream. No version installs it; the first definition creates it.
     Definitions,
+    /// One of gundb's tables, for a feature that needs no name of its own.
+    Table(&'static CStr),
     /// The record of the place where the database runs.
     Place,
-    /// Runs whose transactions from the future are refused.
-    DismissedRuns,
     /// Packed epochs.
     EpochBlocks,
     /// Thinning of old packed epochs.
@@ -111,8 +111,8 @@ impl Feature {
             Feature::ViewUpcasts => has_table(c"view_upcast"),
             Feature::Forgetting => has_table(c"forget_searched"),
             Feature::Definitions => has_table(c"definition"),
+            Feature::Table(name) => has_table(name),
             Feature::Place => has_table(c"place"),
-            Feature::DismissedRuns => has_table(c"dismissed"),
             Feature::EpochBlocks => has_table(c"epoch_block"),
             Feature::EpochThinning => has_column(c"epoch_block", c"thinned"),
             Feature::ViewBegins => has_table(c"view_begin"),

@@ -64,6 +64,9 @@ for release in "${releases[@]}"; do
         missing=$(not_called "$old" "$release")
         ok "the program of $release calls all that it offered" diff /dev/null <(printf %s "$missing")
     fi
+    ok "this library drops a stream and resets a site of $release" sql -d "$old" -o /dev/null \
+        -c "SELECT gundb.create_stream('gone')" -c "INSERT INTO gone (type) VALUES ('A')" \
+        -c "SELECT gundb.drop_stream('gone')" -c "SELECT gundb.reset()"
     sql -d "$old" -c "SELECT gundb.create_stream('s')" >/dev/null
     secret=$(sql -d "$old" -c "SELECT gundb.add_peer('tokyo', 'postgres://peer@127.0.0.1:1/shop')" \
         -c "SELECT gundb.set_peer_secret('tokyo', 'open sesame')" 2>/dev/null && echo '{encrypted/tokyo}' || true)

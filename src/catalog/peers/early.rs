@@ -64,7 +64,7 @@ pub fn dismiss_runs(runs: &BTreeMap<(SiteId, Run), Hlc>) -> Result<()> {
 /// Returns the dismissed runs, each with the stamp from which its transactions are refused.
 pub fn dismissed_runs() -> Result<BTreeMap<(SiteId, Run), Hlc>> {
     let dismissed = |row: Row| Some(((row.site(1)?, row.run(2)?), row.hlc(3)?));
-    Query::owner(Mode::Read).as_of_now().needs(Feature::DismissedRuns).collect(
+    Query::owner(Mode::Read).as_of_now().needs(Feature::Table(c"dismissed")).collect(
         "SELECT site, run, since FROM gundb.dismissed",
         &[],
         dismissed,
