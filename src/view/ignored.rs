@@ -1,5 +1,5 @@
-//! The [notes](gundb_core::view_warnings::ignored) of events that a view ignores or skips, and the warning that health derives
-//! from them and from those of tracked tables.
+//! The [notes](gundb_core::view_warnings::ignored) of events that a view ignores or skips, and the warning that
+//! health derives from them and from those of tracked tables.
 
 use crate::catalog;
 use crate::catalog::lock_wait::{Deadline, Parts, for_reading};

@@ -1,6 +1,6 @@
 //! A pass of the worker's loop, and the trait of the chores that have a turn in it.
 //!
-//! Must hold: a chore's `run` is short, since peers wait meanwhile. It hears the news of every pass, also while it rests.
+//! Must hold: a chore's `run` is short, since peers wait meanwhile. It hears of every pass, also while it rests.
 
 use crate::error::Result;
 use crate::state::shared::DatabaseSlot;

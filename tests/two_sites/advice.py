@@ -27,7 +27,7 @@ def first(name: str) -> Path:
 
 
 def answered(name: str) -> Path:
-    """Writes the advice with a yes for each choice that the profile has made too, and with its `check` and `history`."""
+    """Writes the advice with a yes for each choice that the profile has made too, and its `check` and `history`."""
     advice = json.loads(advised(name).read_text())
     profile = released(name)
     questions = advice.get("questions", [])

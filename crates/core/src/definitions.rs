@@ -9,8 +9,8 @@ pub enum Word {
     Anybody,
     /// This site and its definers.
     Definer,
-    /// Those, and the site that began the table which this site has joined. A site that overlooked the scopes of that
-    /// table would send its rows to all.
+    /// This site, its definers, and the site that began the table which it has joined. A site that overlooked the
+    /// scopes of that table would send its rows to all.
     DefinerOrOrigin,
     /// The register of `gundb_trust` decides, by who has admitted whom.
     Register,

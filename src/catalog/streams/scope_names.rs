@@ -2,7 +2,7 @@
 
 use crate::catalog;
 
-/// Returns a query for the declarations of scopes that count, by [`Word::DefinerOrOrigin`](gundb_core::definitions::Word).
+/// Returns a query for the declarations of scopes that count: those of a definer, or of the table's origin.
 pub(in crate::catalog) fn scoped() -> String {
     format!(
         "SELECT d.data->>'stream' AS key, d.data, d.site FROM gundb.definition d

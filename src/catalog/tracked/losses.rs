@@ -1,4 +1,4 @@
-//! The losses in the [notes of contested keys](crate::catalog::tracked::contested), and the excluded values of moving rows.
+//! The losses in the [notes of contested keys](super::contested), and the excluded values of moving rows.
 
 use crate::catalog::Feature;
 use crate::catalog::argument::texts;

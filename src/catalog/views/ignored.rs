@@ -1,4 +1,5 @@
-//! `gundb.ignored_event`: the [notes](gundb_core::view_warnings::ignored) of events that a view or a tracked table ignores.
+//! `gundb.ignored_event`: the [notes](gundb_core::view_warnings::ignored) of events that a view or a tracked table
+//! ignores.
 //!
 //! Must hold: appenders neither wait for each other here, nor fail at SERIALIZABLE.
 

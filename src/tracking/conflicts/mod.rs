@@ -1,4 +1,4 @@
-//! What concurrent writes have cost, and what a person must be told of it.
+//! The conflicts of concurrent writes, and the warnings that a person gets about them.
 //!
 //! | file | contents |
 //! |---|---|

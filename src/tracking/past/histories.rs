@@ -248,8 +248,8 @@ impl Histories<'_> {
         !marks.is_sorted_by(|a, b| self.contexts.follows(a, b))
     }
 
-    /// Returns true if a change may be a [loss](crate::tracking::conflicts::losses) although no other is concurrent with it. A follower's
-    /// step may also end one.
+    /// Returns true if a change may be a [loss](crate::tracking::conflicts::losses) although no other is
+    /// concurrent with it. A follower's step may also end one.
     fn may_be_loss(&self, change: &Change) -> bool {
         let loses_value = |column: &DroppedColumn| {
             column.has_missed(self.stream.id, change) && change.notable_value(&column.property, None).is_some()

@@ -76,7 +76,8 @@ pub struct Description {
     pub crdts: Vec<String>,
     /// Properties to which events may add amounts.
     pub ever_summed: Vec<String>,
-    /// The last time at which a write found nothing to [tell](crate::tracking::capture::unsent_changes), with the peers' generation.
+    /// The last time at which a write found nothing to [tell](crate::tracking::capture::unsent_changes), with
+    /// the peers' generation.
     pub last_checked: Cell<Option<(Instant, u32)>>,
     /// True if a sum or an option needs a look at each changed row.
     pub is_watched: bool,

@@ -119,7 +119,7 @@ pub struct Settled {
 }
 
 /// Settles the clashes that can be settled now. The earliest comes first, so that renumbered rows keep their order, and
-/// sites with the same events choose the same numbers. Further clashes of a row that gave way are left to a later round.
+/// sites with the same events choose the same numbers. Further clashes of a row that gave way wait for a later round.
 pub fn settle<T: ClashingTable>(
     table: &mut T,
     mut pairs: Vec<Pair>,

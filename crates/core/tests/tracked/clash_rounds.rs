@@ -1,4 +1,4 @@
-//! Which row of a clash gives way, and by what.
+//! The row of a clash that gives way, and its concession.
 
 use std::convert::Infallible;
 
