@@ -439,6 +439,8 @@ async fn old_sites_exchange_on_while_new_ones_change_scopes_and_warn_of_delivery
     hub.run(&hub.value("SELECT substring(what_to_do, 'SELECT [^;]*') FROM gundb.check_health('tables')").await).await;
     sell("sale/4");
     until_says(&south, ROWS, "{1,2,3,4}").await;
+    // 0.5.0 records a wider grant up to a second after its first rows.
+    until(&south, "SELECT bool_or('*/north' = ANY (their_pull)) FROM gundb.peer_state").await;
     south.run("INSERT INTO sale VALUES (5, 'north')").await;
     until_says(&north, ROWS, "{1,3,4,5}").await;
     for site in [&hub, &north, &south] {
