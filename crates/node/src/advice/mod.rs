@@ -74,14 +74,21 @@ pub fn advise(schema: &Schema, holds: &dyn Fn(Rule<'_>) -> Result<bool>, has_all
     }
     let declared = all.iter().filter_map(|advice| advice.options.references.as_ref());
     let parents = BTreeSet::from_iter(declared.flat_map(|references| references.values().cloned()));
-    let mut notes = Vec::new();
-    for (at, mut advice) in all.into_iter().enumerate() {
+    for (at, advice) in all.iter_mut().enumerate() {
         advice.running_numbers(|column| numbered.contains(&(at, column)));
         let name = &advice.table.name;
         if !may_be_local.contains(name) {
             advice.pairs();
             advice.clashes(parents.contains(name));
             advice.own_rows();
+        }
+    }
+    let with_own_rows = Vec::from_iter(all.iter().filter(|advice| advice.has_own_rows()).map(|advice| advice.table));
+    let mut notes = Vec::new();
+    for mut advice in all {
+        let name = &advice.table.name;
+        if !may_be_local.contains(name) {
+            advice.lines_of(&with_own_rows);
         }
         let sentence = |text: &String| format!("{name}: {}.", text.trim_end_matches('.'));
         notes.extend(advice.notes.iter().chain(&notes::of_table(&advice)).map(sentence));

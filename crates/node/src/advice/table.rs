@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 
 use gundb_core::quantity;
 use gundb_core::tracked::FirstStep;
-use gundb_core::tracked::names::{has_word, is_named_like_choice, is_named_like_number, snake_case, tree_columns};
+use gundb_core::tracked::names::{
+    has_word, is_named_like_choice, is_named_like_number, snake_case, tree_columns, words,
+};
 use gundb_core::tracked::options::{Home, Keys, Quiet, TableOptions, listed};
 use serde_json::Value;
 
@@ -18,6 +20,8 @@ use crate::error::Result;
 
 /// Maximum columns with content of a row that only says something about its references.
 const DETAILS_MAX: usize = 2;
+/// Last words in the names of tables whose rows are parts of a document.
+const LINES: [&str; 8] = ["line", "lines", "item", "items", "tax", "taxes", "detail", "details"];
 
 /// The advice on one table so far.
 pub struct Advice<'a> {
@@ -199,6 +203,8 @@ impl<'a> Advice<'a> {
         let table = self.table;
         let is_whole =
             |index: &Vec<String>| table.columns.iter().filter(|it| is_reference(it)).all(|it| index.contains(&it.name));
+        let is_of_references =
+            |index: &Vec<String>| table.columns.iter().filter(|it| index.contains(&it.name)).all(is_reference);
         let gets_null = |column: &&Column| is_reference(column) && table.gets_null_in_clash(column);
         let content = table.columns.iter().filter(|it| !it.has_sequence && !is_reference(it) && !is_time(it));
         let is_detail = table.unique.iter().all(|index| index.len() > 1) && content.count() <= DETAILS_MAX;
@@ -206,6 +212,9 @@ impl<'a> Advice<'a> {
             _ if is_parent || table.is_parent || table.unique.is_empty() || self.assumed.clash.is_some() => return,
             _ if is_link(table) && table.unique.iter().all(is_whole) => "a row only links others".to_owned(),
             Some(column) => format!("it would get NULL in {}, which may mean all, as in a permission", column.name),
+            None if is_detail && table.unique.iter().all(is_of_references) => {
+                "a row stands for a pair of others".into()
+            }
             None => return,
         };
         let effect = format!("of two rows that agree in {}, the later would be deleted", table.unique[0].join(", "));
@@ -338,9 +347,37 @@ impl<'a> Advice<'a> {
                 (format!("{} changed along with new rows", acted.join(", ")), columns.iter().find(|it| it.has_sequence))
             }
         };
-        let Some(Column { name: by, parent, .. }) = by else {
-            return self.notes.push(format!("{since}. Health warns if two sites do that to one row"));
-        };
+        match by {
+            Some(by) => self.propose_home(by, &since),
+            None => self.notes.push(format!("{since}. Health warns if two sites do that to one row")),
+        }
+    }
+
+    /// Returns true if each row has the home of its own key, or would.
+    pub fn has_own_rows(&self) -> bool {
+        let is_by = |key: &String| matches!(&self.assumed.home, Some(Home::Key { by }) if by == key);
+        matches!(&self.table.key[..], [key] if is_by(key))
+    }
+
+    /// Proposes that the lines of a document have its home. A new line changes no row of the document, so nothing would
+    /// warn if another site has closed that meanwhile.
+    pub fn lines_of(&mut self, documents: &[&Table]) {
+        let table = self.table;
+        for document in documents {
+            let ending = table.snake_name.strip_prefix(document.snake_name.trim_end_matches('s'));
+            if !self.assumed.has_home()
+                && ending.is_some_and(|ending| words(ending).last().is_some_and(|word| LINES.contains(&word.as_str())))
+                && let Some(by) = table.columns.iter().find(|it| it.parent == Some((document.name.clone(), false)))
+            {
+                self.propose_home(
+                    by,
+                    &format!("its name suggests that its rows are parts of those of {}", document.name),
+                );
+            }
+        }
+    }
+
+    fn propose_home(&mut self, Column { name: by, parent, .. }: &Column, since: &str) {
         let effect = match parent {
             Some((parent, _)) => format!(
                 "at a second site, every action would fail that adds, changes or deletes one of its rows for a row of \
@@ -349,7 +386,7 @@ impl<'a> Advice<'a> {
             None => format!("a second site could not change or delete the {} that exist now", self.table.rows_text()),
         };
         let options = TableOptions { home: Some(Home::Key { by: by.clone() }), ..Default::default() };
-        self.propose(Topic::OwnRows, None, options, &since, effect);
+        self.propose(Topic::OwnRows, None, options, since, effect);
     }
 }
 

@@ -400,3 +400,31 @@ async fn circles_warn_and_an_answer_that_is_taken_back_is_not_passed_over() {
     meet(&[&a, &b]).await;
     until(&a, "SELECT count(*) = 1 FROM gundb.problem WHERE code = 'rule_broken' AND message LIKE '%no circle%'").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lines_get_the_home_of_their_document_and_a_row_for_a_pair_may_go() {
+    let server = Cluster::start(&Postgres::fifteen(), &[]);
+    let (site, store) = (site(&server, "a").await, Store { at: url(server.home(), "postgres", "a") });
+    site.run(
+        "CREATE TABLE bills (id serial PRIMARY KEY, state text);
+         CREATE TABLE bill_lines (id serial PRIMARY KEY, bill int NOT NULL REFERENCES bills, text text);
+         CREATE TABLE bill_remarks (id serial PRIMARY KEY, bill int NOT NULL REFERENCES bills, text text);
+         CREATE TABLE journal (id serial PRIMARY KEY);
+         CREATE TABLE season (id serial PRIMARY KEY);
+         CREATE TABLE opening (id serial PRIMARY KEY, journal int NOT NULL REFERENCES journal,
+                               season int NOT NULL REFERENCES season, state text, UNIQUE (journal, season))",
+    )
+    .await;
+    store.says(&["table", "share", "public"]);
+    for bill in 1..=4 {
+        site.run("INSERT INTO bills (state) VALUES ('draft')").await;
+        site.run(&format!("UPDATE bills SET state = 'posted' WHERE id = {bill}; INSERT INTO journal DEFAULT VALUES"))
+            .await;
+    }
+    let profile = advice(&store);
+    assert_eq!(subjects(&profile), ["bill_lines", "bills", "opening"], "{profile:#}");
+    assert_eq!(
+        profile["questions"][0]["if_yes"]["bill_lines"]["options"],
+        json!({"bill_lines": {"home": {"by": "bill"}}})
+    );
+}
