@@ -242,7 +242,7 @@ def decisions(home: Path) -> Scene:
     """A library with two branches that follow its schema: a fine that was paid twice, and a step that fails."""
     scene, owner = Scene(home), f"library_{uuid.uuid4().hex[:8]}"
     hub, branches = scene.hub, [Site(name, "15", home) for name in ["north", "south"]]
-    hub.sql(f"CREATE ROLE {owner}; GRANT ALL ON SCHEMA public TO {owner}; SELECT gundb.grant_admin('{owner}')")
+    hub.sql(f"CREATE ROLE {owner} LOGIN; GRANT ALL ON SCHEMA public TO {owner}; SELECT gundb.grant_admin('{owner}')")
     hub.sql(f"SET ROLE {owner}; {LIBRARY}")
     for branch in branches:
         address = f"postgres://{hub.server}/{hub.database}"
