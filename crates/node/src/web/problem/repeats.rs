@@ -39,7 +39,13 @@ pub fn news(overview: &Overview, site: &SiteStatus, repeats: &mut Repeats) -> Op
             repeats.entry(code).or_default().insert(site.name.clone());
         }
     }
-    Some(text.trim().to_owned()).filter(|text| !text.is_empty())
+    Some(text.trim().to_owned()).filter(|text| needs_somebody(text))
+}
+
+/// Returns false if a text only says that evidence is yet to come. The site's status then has other causes.
+fn needs_somebody(text: &str) -> bool {
+    let awaits = |sentence: &str| Code::ALL.iter().any(|it| it.awaits_evidence() && sentence.starts_with(it.title()));
+    !text.split_inclusive(". ").all(awaits)
 }
 
 /// Removes a sentence. Returns false if the text lacks it.
@@ -54,4 +60,16 @@ fn take_listed(text: &mut String, title: &str, known: &[&str]) -> bool {
     let listed = rest.split_once(". ").map_or(rest.trim_end().trim_end_matches('.'), |(listed, _)| listed);
     let sentence = format!("{title}: {listed}.");
     listed.split(", ").all(|subject| known.contains(&subject)) && take(text, &sentence)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lack_of_evidence_alone_is_no_problem() {
+        let [pending, damaged] = [Code::SelfCheckPending, Code::EventsDamaged].map(Code::title);
+        assert!(!needs_somebody("") && !needs_somebody(&format!("{pending}.")));
+        assert!(needs_somebody(&format!("{pending}. {damaged}: sale.")));
+    }
 }
