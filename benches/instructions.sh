@@ -97,7 +97,7 @@ SQL
 # sealed bundles, old epochs, and a writer's look at constraints and filters. callgrind slows the server down so much
 # that it would outweigh the events.
 readonly uncounted=('*::reports::if_possible' '*::update_peer_status' '*::chore::chore' '*::courier::open_kept'
-    '*::log::epoch::pack' '*::first::amend' '*::reach::is_cut_off')
+    '*::log::epoch::pack' '*::first_values::amend' '*::unsent_changes::is_cut_off')
 
 # Restarts the server under callgrind.
 restart_counted() {
@@ -372,7 +372,7 @@ exchange() {
         sender=$(pid_of near "backend_type = 'walsender'")
         receiver=$(pid_of far "backend_type = 'logical replication worker'")
     else
-        sender=$(pid_of "${from[$way]}" "backend_type LIKE 'gundb%'")
+        sender=$(pid_of "${from[$way]}" "backend_type = 'gundb worker'")
         receiver=$(pid_of "${to[$way]}" "query LIKE '%session_%'")
     fi
     "${@:2}"
