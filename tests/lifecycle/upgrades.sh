@@ -64,9 +64,6 @@ for release in "${releases[@]}"; do
         missing=$(not_called "$old" "$release")
         ok "the program of $release calls all that it offered" diff /dev/null <(printf %s "$missing")
     fi
-    ok "this library drops a stream and resets a site of $release" sql -d "$old" -o /dev/null \
-        -c "SELECT gundb.create_stream('gone')" -c "INSERT INTO gone (type) VALUES ('A')" \
-        -c "SELECT gundb.drop_stream('gone')" -c "SELECT gundb.reset()"
     sql -d "$old" -c "SELECT gundb.create_stream('s')" >/dev/null
     secret=$(sql -d "$old" -c "SELECT gundb.add_peer('tokyo', 'postgres://peer@127.0.0.1:1/shop')" \
         -c "SELECT gundb.set_peer_secret('tokyo', 'open sesame')" 2>/dev/null && echo '{encrypted/tokyo}' || true)
@@ -92,6 +89,12 @@ END
         ok "the program of $release runs in a database that was upgraded" runs_program "$old" "$release"
     fi
     sql -d postgres -c "DROP DATABASE \"$old\""
+
+    sql -d postgres -c 'CREATE DATABASE emptied'
+    ok "this library drops a stream and resets a site of $release" sql -d emptied -o /dev/null \
+        -c "CREATE EXTENSION gundb VERSION '$release'" -c "SELECT gundb.create_stream('gone')" \
+        -c "INSERT INTO gone (type) VALUES ('A')" -c "SELECT gundb.drop_stream('gone')" -c 'SELECT gundb.reset()'
+    sql -d postgres -c 'DROP DATABASE emptied'
 done
 
 # After REINDEX CONCURRENTLY of the view states, a release before 0.3.0 may have lost events.
