@@ -13,7 +13,7 @@ use crate::catalog::{self, StreamTable};
 use crate::error::Result;
 use crate::log::site_clock;
 use crate::pg::scan::{Head, Scan, Visibility};
-use crate::pg::{relation, strong_locks};
+use crate::pg::{relation, spi, strong_locks};
 use crate::state::exchanging::is_exchanging;
 use crate::state::head_cache::{self, Heads};
 use crate::state::last_writers::Horizon;
@@ -41,9 +41,10 @@ pub fn each_by(deadline: Deadline, at: Visibility, found: impl FnMut(&StreamTabl
     with_all(|tables| Reader::new(at, Some(deadline)).visit(tables, found)?.map_or(Ok(()), error))
 }
 
-/// Like [`each`] for all streams, but waits for no lock. Returns false if it would have to.
+/// Like [`each`] for all streams that exist now, but waits for no lock. Returns false if it would have to.
 pub fn each_now(at: Visibility, found: impl FnMut(&StreamTable, SiteId, Lane, Head)) -> Result<bool> {
-    Ok(Reader::new(at, Some(Deadline::after_ms(0))).visit(&catalog::streams()?, found)?.is_none())
+    let streams = spi::with_latest_snapshot(catalog::streams)?;
+    Ok(Reader::new(at, Some(Deadline::after_ms(0))).visit(&streams, found)?.is_none())
 }
 
 /// Reads the heads of streams, from the cache where it can.

@@ -55,7 +55,9 @@ fn record(database: &DatabaseSlot, running: &Running) -> Result<()> {
         // Only earlier runs and other sites count: the site's own run is ordered by stamps. The heads are read as of
         // now, which takes no predicate locks; what earlier runs left does not change.
         let (mut clock, mut latest) = (Clock::new(), Hlc::MIN);
-        let whole = heads::each_now(Visibility::Latest, |table, site, lane, head| {
+        // Asked first: a restore may end at any moment, and until then some of its tables are no streams.
+        let is_loading = restore::is_loading_site()?;
+        let is_read = heads::each_now(Visibility::Latest, |table, site, lane, head| {
             if site.0.as_bytes() != &running.site || lane.run().number() != running.run {
                 clock.advance(&Dot { site, stream: table.stream, lane, seq: head.seq });
                 latest = latest.max(head.hlc);
@@ -72,7 +74,8 @@ fn record(database: &DatabaseSlot, running: &Running) -> Result<()> {
         }
         // A table that was loaded by itself may hold stamps beyond the stored mark.
         database.observe(latest);
-        // If a stream is locked against reading, for example while it is dropped, a later transaction writes the epoch.
+        // During a restore, or if a stream is locked against reading, a later transaction writes the epoch.
+        let whole = is_read && !is_loading;
         catalog::record_run(running, whole.then_some(&clock))?;
         if whole {
             transaction::with(|t| t.recorded = Some(running.run));

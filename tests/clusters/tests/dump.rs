@@ -345,3 +345,27 @@ async fn restore_with_disabled_triggers_is_repaired() {
     assert_restored(&original, &copy, "with --disable-triggers").await;
     assert_goes_on(&original, &copy, "with --disable-triggers").await;
 }
+
+/// A restore makes the streams' triggers last, one by one, and until then their tables are no streams.
+#[tokio::test(flavor = "multi_thread")]
+async fn run_that_begins_during_a_restore_has_seen_all_restored_events() {
+    let cluster = Cluster::start(&Postgres::fifteen(), &[]);
+    let original = cluster.database("original").await;
+    original.run("SELECT gundb.create_stream(name) FROM unnest('{first, last}'::text[]) name").await;
+    original.run("INSERT INTO last (type) VALUES ('Old')").await;
+    // psql's commands at both ends of a dump come in a pair.
+    let whole = crate::trust::dump(&cluster, "original").replace("\n\\restrict", "\n--").replace("\n\\unrestrict", "\n--");
+    let (most, rest) = whole.split_at(whole.find("-- Name: last zz_gundb_stamp").expect("a trigger"));
+    let early_ways = [("snapshot", "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT"), ("appends", "INSERT INTO first (type) VALUES ('Early')")];
+    for (name, early) in early_ways {
+        empty(&cluster, name).await;
+        crate::trust::restore(&cluster, name, most);
+        let session = cluster.connect(name).await;
+        session.run(early).await;
+        crate::trust::restore(&cluster, name, rest);
+        session.run("INSERT INTO first (type) VALUES ('New'); COMMIT").await;
+        let has_seen = "SELECT gundb.happened_before(old, new) FROM gundb.event old, gundb.event new
+                         WHERE old.type = 'Old' AND new.type = 'New'";
+        assert_eq!(session.value(has_seen).await, "t", "{name}");
+    }
+}
