@@ -13,7 +13,7 @@ use crate::pg::{spi, subtransaction, wal};
 use crate::replication::standby_slots;
 use crate::{catalog, forget, migration, replication, retention, self_check, sql_function, tracking, trust, view};
 use gundb_core::health::{Check, Code, Finding, Problem, Tool};
-use gundb_core::health_facts::Facts;
+use gundb_core::health_facts::{Facts, growing_histories};
 use gundb_site::read_copies;
 use std::collections::BTreeSet;
 
@@ -81,7 +81,8 @@ fn run_check(check: Check) -> Result<Finding> {
             let finding = catalog::health_facts(check, &BTreeSet::new())?.judge(Tool::Sql);
             Ok(finding.with_problems(check, returned_work::problems()?))
         }
-        Check::Clock | Check::Disk | Check::Copies | Check::Clocks => {
+        Check::Disk => disk(),
+        Check::Clock | Check::Copies | Check::Clocks => {
             Ok(catalog::health_facts(check, &BTreeSet::new())?.judge(Tool::Sql))
         }
         Check::Pending => pending(),
@@ -126,6 +127,17 @@ fn incomplete_read_copies() -> Result<Vec<Problem>> {
         problems.extend(read_copies::problems(&log, &name, &record.stream, view, has_null)?);
     }
     Ok(problems)
+}
+
+fn disk() -> Result<Finding> {
+    let mut facts = catalog::health_facts(Check::Disk, &BTreeSet::new())?;
+    if let Facts::Disk { histories, free: Some(free), .. } = &mut facts
+        && growing_histories(histories, *free).is_some()
+    {
+        let (_, settings) = retention::status::open()?;
+        histories.retain(|(stream, _)| settings.of(stream).keep_ms.is_none());
+    }
+    Ok(facts.judge(Tool::Sql))
 }
 
 fn pending() -> Result<Finding> {

@@ -25,8 +25,11 @@ pub fn health_facts(check: Check, gone: &BTreeSet<SiteId>) -> Result<Facts> {
         Check::Disk => {
             "SELECT json_build_object('bytes', coalesce(sum(s.bytes), 0)::bigint, 'problem', min(s.problem),
                                       'bytes_a_day', coalesce(sum(least(s.bytes_a_day, s.bytes)), 0)::bigint,
-                                      'free', gundb.disk_free())
-               FROM gundb.stream s"
+                                      'free', gundb.disk_free(),
+                                      'histories', coalesce(json_agg(json_build_array(s.name, s.bytes_a_day)) FILTER (
+                                          WHERE s.bytes_a_day BETWEEN 1 AND s.bytes - 1 AND s.name <> 'gundb_schema'
+                                            AND c.relnamespace = to_regnamespace('tracked')), '[]'))
+               FROM gundb.stream s LEFT JOIN pg_class c ON c.oid = s.\"table\""
         }
         Check::Skew => &format!(
             "SELECT json_build_object('skew_ms', max(abs(p.skew_ms)), 'ahead_max_ms', {AHEAD_MAX_MS},

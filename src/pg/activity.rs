@@ -4,6 +4,7 @@
 
 use core::ffi::CStr;
 use pgrx::pg_sys::{self, BackendState};
+use std::ffi::CString;
 
 /// Shows this process as active, with a text in place of a query.
 pub fn report_active(what: &CStr) {
@@ -12,6 +13,18 @@ pub fn report_active(what: &CStr) {
         pg_sys::SetCurrentStatementStartTimestamp();
         pg_sys::pgstat_report_activity(BackendState::STATE_RUNNING, what.as_ptr());
     }
+}
+
+/// Returns the text of this process.
+pub fn text() -> CString {
+    // SAFETY: PostgreSQL returns a constant or a copy.
+    unsafe { CStr::from_ptr(pg_sys::pgstat_get_backend_current_activity(pg_sys::MyProcPid, false)) }.to_owned()
+}
+
+/// Replaces the text of this process while its statement goes on.
+pub fn set_text(text: &CStr) {
+    // SAFETY: PostgreSQL copies the text, and raises no error.
+    unsafe { pg_sys::pgstat_report_activity(BackendState::STATE_RUNNING, text.as_ptr()) }
 }
 
 /// Shows this process as idle, with its last text.

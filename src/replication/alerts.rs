@@ -1,18 +1,20 @@
 //! The results of all health checks, for this site's report.
 //!
 //! Must hold: the sessions of a database share the results of the costly checks, so that a hub does not run them for
-//! each peer. A check leaves no lock behind in the transaction of a session.
+//! each peer. A check leaves no lock behind in the transaction of a session. Those that read every table run again only
+//! after a write, so that a site at rest is at rest. `gundb.health` itself always runs all.
 
 use crate::catalog;
 use crate::error::Result;
 use crate::log::run;
 use crate::pg::attempt::if_possible;
-use crate::pg::spi;
 use crate::pg::subtransaction::Subtransaction;
+use crate::pg::{spi, strong_locks};
+use crate::replication::{delivery, reports};
 use crate::state::shared;
 use crate::state::unwritten::{ALERT_BYTES_MAX, ALERTS, Alerts};
 use gundb_core::health::{Check, Finding};
-use gundb_core::report::{Alert, KeptAlerts};
+use gundb_core::report::{Alert, Circumstances, KeptAlerts};
 use gundb_replication::reports::AT_REST_MS;
 use std::time::Duration;
 
@@ -23,7 +25,7 @@ const MANY_STREAMS: usize = 50;
 pub fn own() -> Result<Vec<Alert>> {
     let begun_ms = run::now_ms();
     shared::database_if_any().inspect(|mine| mine.callers.lock().reported_ms = begun_ms);
-    let costly = kept().filter(|kept| !kept.is_due(begun_ms)).map_or_else(renew, Ok)?;
+    let costly = kept().filter(|kept| !is_due(kept, begun_ms)).map_or_else(renew, Ok)?;
     let quick = findings(Check::is_quick)?;
     let now_ms = run::now_ms();
     Ok(Alert::of(quick, now_ms).into_iter().chain(costly.at(now_ms)).collect())
@@ -32,8 +34,22 @@ pub fn own() -> Result<Vec<Alert>> {
 /// Runs the costly checks, and keeps their alerts.
 pub fn renew() -> Result<KeptAlerts> {
     let begun_ms = run::now_ms();
-    kept().into_iter().for_each(|due| keep(&due.prolonged(begun_ms)));
-    let made = KeptAlerts::new(findings(|check| !check.is_quick())?, begun_ms, run::now_ms());
+    let before = kept();
+    before.iter().for_each(|due| keep(&due.clone().prolonged(begun_ms)));
+    let lasting = before.filter(|kept| circumstances().is_some_and(|now| kept.still_last(begun_ms, now)));
+    // Only time can have stranded these changes since.
+    let is_all_delivered =
+        || if_possible(|| Ok(spi::as_owner(|| spi::with_latest_snapshot(delivery::problems))?.is_empty()));
+    if let Some(lasting) = lasting
+        && is_all_delivered()?
+    {
+        let others = findings(|check| !check.is_quick() && !check.lasts_until_a_write())?;
+        let made = lasting.with_others(others, begun_ms, run::now_ms());
+        keep(&made);
+        return Ok(made);
+    }
+    let writes = shared::database()?.writes.look();
+    let made = KeptAlerts::until_a_write(findings(|check| !check.is_quick())?, writes, begun_ms, run::now_ms());
     keep(&made);
     let streams = if_possible(|| spi::as_owner(catalog::streams))?.len();
     shared::database_if_any().inspect(|mine| mine.callers.lock().are_checks_slow = streams >= MANY_STREAMS);
@@ -48,7 +64,17 @@ pub fn are_slow_checks_wanted(mine: &shared::DatabaseSlot) -> bool {
 
 /// Returns true if a report would renew the kept alerts within this time.
 pub fn are_checks_due(within: Duration) -> bool {
-    kept().is_some_and(|kept| kept.is_due(run::now_ms() + within.as_millis() as u64))
+    kept().is_some_and(|kept| is_due(&kept, run::now_ms() + within.as_millis() as u64))
+}
+
+fn is_due(kept: &KeptAlerts, now_ms: u64) -> bool {
+    circumstances().map_or_else(|| kept.is_due(now_ms), |now| kept.is_due_in(now_ms, now))
+}
+
+/// Returns None while a table may be locked, which its check would tell.
+fn circumstances() -> Option<Circumstances> {
+    let writes = shared::database_if_any().filter(|_| !strong_locks::may_exist())?.writes.peek();
+    Some(Circumstances { writes, free: reports::disk_of_database()?.free })
 }
 
 fn findings(is_chosen: fn(Check) -> bool) -> Result<Vec<Finding>> {

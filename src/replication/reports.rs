@@ -119,10 +119,14 @@ fn own((site, name): (SiteId, String)) -> Result<Report> {
 sql_function! {
     /// `disk_free()`
     fn gundb_disk_free(call) {
-        // SAFETY: set since the backend connected.
-        let found = disk(unsafe { CStr::from_ptr(pg_sys::DatabasePath) });
-        Ok(found.map_or_else(|| call.null(), |disk| ret::int8(i64::try_from(disk.free).unwrap_or(i64::MAX))))
+        Ok(disk_of_database().map_or_else(|| call.null(), |disk| ret::int8(i64::try_from(disk.free).unwrap_or(i64::MAX))))
     }
+}
+
+/// Measures the disk of this database's default tablespace.
+pub fn disk_of_database() -> Option<Disk> {
+    // SAFETY: set since the backend connected.
+    disk(unsafe { CStr::from_ptr(pg_sys::DatabasePath) })
 }
 
 /// Measures the disk of a path in the data directory, in which the process works.

@@ -162,7 +162,7 @@ pub struct Held {
 impl Held {
     pub fn read() -> Result<Held> {
         let mut held = Held { clock: Clock::new(), tables: BTreeMap::new(), locked: Vec::new() };
-        for table in catalog::streams()? {
+        for table in heads::with_all(|streams| Ok(streams.to_vec()))? {
             match for_reading(table.table, Parts::Heads, Deadline::of_statement())? {
                 Ok(_readable) => held.clock = held.clock.join(&heads::clock(Some(&table), Visibility::Snapshot)?),
                 Err(blocked) => held.locked.push((table.name.clone(), blocked.told(&stream_label(&table))?)),

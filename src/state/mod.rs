@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `shared`, `mailbox`, `writers`, `preload` | from start to stop of the server, in shared memory |
 //! | `lane_heads`, `last_writers`, `change_log`, `promises`, `callers`, `unwritten` | the same |
-//! | `listeners`, `promotion`, `view_costs` | the same |
+//! | `listeners`, `promotion`, `view_costs`, `writes` | the same |
 //! | `transaction`, `changes`, `partitions`, `event_cache`, `step` | a transaction |
 //! | `appending`, `drop_permission`, `replica_mode` | a statement |
 //! | `stream` | until a stream's table changes |
@@ -39,3 +39,4 @@ pub mod transaction;
 pub mod unwritten;
 pub mod view_costs;
 pub mod writers;
+pub mod writes;

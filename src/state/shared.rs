@@ -15,6 +15,7 @@ use crate::state::mailbox::{Mailbox, ShortText};
 use crate::state::promises::Promises;
 use crate::state::view_costs::Costs;
 use crate::state::writers::{self, Target};
+use crate::state::writes::Writes;
 use crate::state::{change_log, lane_heads, last_writers, listeners, preload, promotion, unwritten};
 use gundb_core::epochs::EpochNumbers;
 use gundb_core::{Hlc, SiteId};
@@ -62,6 +63,7 @@ pub struct DatabaseSlot {
     peers_generation: AtomicU32,
     /// Incremented when a stream's table is about to be removed.
     removals: AtomicU32,
+    pub writes: Writes,
     /// Incremented when somebody requests an immediate exchange with all peers.
     syncs_asked: AtomicU32,
     /// The same, counted before a request reads the clock.
@@ -304,6 +306,7 @@ unsafe extern "C-unwind" fn startup() {
                     keys_fresh: SpinLock::new((0, 0)),
                     peers_generation: AtomicU32::new(0),
                     removals: AtomicU32::new(0),
+                    writes: Writes::default(),
                     syncs_asked: AtomicU32::new(0),
                     syncs_begun: AtomicU32::new(0),
                     last_sync_asked: AtomicI64::new(0),
@@ -469,6 +472,16 @@ pub fn let_go(oid: pg_sys::Oid) {
 /// Returns the slot of a database, if it has one.
 pub fn database_by_oid(oid: pg_sys::Oid) -> Option<&'static DatabaseSlot> {
     slots(memory()?).iter().find(|slot| slot.oid.load(Ordering::Relaxed) == oid.to_u32())
+}
+
+/// Notes a write in this backend's database, if that has a slot. Claims none, and raises no error.
+pub fn note_write() {
+    // SAFETY: set before any transaction can write.
+    let oid = unsafe { pg_sys::MyDatabaseId };
+    let mine = MINE.0.get().filter(|mine| mine.oid.load(Ordering::Relaxed) == oid.to_u32());
+    if let Some(mine) = mine.or_else(|| database_by_oid(oid)) {
+        mine.writes.note();
+    }
 }
 
 /// Releases the slot of a dropped database, whose oid may be reused.

@@ -24,8 +24,9 @@ use std::sync::OnceLock;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HeldLane {
     pub lane: Lane,
-    /// Seq (0 if none) and chain of the last event in the lane.
+    /// Seq (0 if none), stamp and chain of the last event in the lane.
     pub seq: u64,
+    pub hlc: Hlc,
     pub chain: Chain,
     /// Generation of the cache of heads when the lane was taken. None if the head must not be cached.
     pub generation: Option<lane_heads::Generation>,
@@ -69,6 +70,8 @@ pub struct Transaction {
     pub is_push: bool,
     /// True if it changes peers or their permissions.
     pub peers_changed: bool,
+    /// True if it commits a prepared transaction.
+    commits_prepared: bool,
     /// True if the site must have a key when it commits, so that all later backups have the key.
     pub needs_key: bool,
     /// True if the run ends with this transaction; later appends belong to another site.
@@ -149,6 +152,7 @@ thread_local! {
             in_session: false,
             is_push: false,
             peers_changed: false,
+            commits_prepared: false,
             needs_key: false,
             ends_run: false,
             held_off: Vec::new(),
@@ -405,8 +409,12 @@ fn session_rolled_back() {
     }
 }
 
-/// Records that the transaction's promise and deferred work are now visible, or were rolled back.
+/// Records that the transaction's writes, promise and deferred work are now visible, or were rolled back.
 fn no_longer_open(ended: &Transaction) {
+    // A rollback counts too, since it may have drawn the last key of a sequence.
+    if ended.commits_prepared || has_transaction_id() {
+        shared::note_write();
+    }
     if let Some(database) = ended.is_promise.then(shared::database_if_any).flatten() {
         database.promises.lock().end();
     }
@@ -420,9 +428,19 @@ fn no_longer_open(ended: &Transaction) {
     }
 }
 
+fn has_transaction_id() -> bool {
+    // Unguarded binding: it raises no error, and each transaction of the server comes here.
+    unsafe extern "C-unwind" {
+        fn GetTopTransactionIdIfAny() -> pg_sys::TransactionId;
+    }
+    // SAFETY: reads a variable of this process.
+    unsafe { GetTopTransactionIdIfAny() != pg_sys::InvalidTransactionId }
+}
+
 /// Runs before COMMIT PREPARED. If a prepared transaction carries the mark, announces everything that it may have
 /// changed when the statement's own transaction commits, which happens right afterwards.
 pub fn commit_prepared() -> Result<()> {
+    with(|t| t.commits_prepared = true);
     if !advisory::is_any_prepared()? {
         return Ok(());
     }

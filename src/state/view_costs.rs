@@ -1,7 +1,7 @@
 //! The table of the costs of views, in shared memory.
 //!
-//! It has a fixed size, and all backends access it without a lock. If it is full, the cost of further views is unknown;
-//! nothing else depends on it.
+//! The table has a fixed size, and all backends access it without a lock. If it is full, the cost of further views is
+//! unknown; nothing else depends on it.
 
 use pgrx::pg_sys::{self, Oid};
 use std::sync::atomic::{AtomicU64, Ordering};

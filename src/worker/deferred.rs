@@ -6,11 +6,14 @@
 use crate::error::{Failure, Result};
 use crate::state::deferred::DeferredWork;
 use crate::state::shared::DatabaseSlot;
+use crate::tracking::declare::concerned_tables::Concerned;
+use crate::worker::chore::chore;
 use crate::worker::event_loop::uptime_ms;
 use crate::worker::pass::{Chore, Pass};
 use crate::worker::transaction::transaction;
 use crate::worker::views::OutdatedViews;
 use crate::{apply, catalog, replication, view};
+use gundb_core::Clock;
 use gundb_core::retry::RetrySchedule;
 use std::time::{Duration, Instant};
 
@@ -27,6 +30,9 @@ pub struct Deferred {
     /// Retries of transactions that tables have refused. A changed constraint, index or trigger sends no notification.
     refused: RetrySchedule,
     views: OutdatedViews,
+    /// The definitions that have been looked at, and whether others have come since.
+    definitions: Clock,
+    has_definitions: bool,
 }
 
 impl Deferred {
@@ -36,6 +42,8 @@ impl Deferred {
             took: Duration::ZERO,
             refused: RetrySchedule::default(),
             views: OutdatedViews::default(),
+            definitions: Clock::new(),
+            has_definitions: false,
         }
     }
 
@@ -43,6 +51,11 @@ impl Deferred {
     /// created.
     fn look(&mut self, pass: &mut Pass) -> Result<bool> {
         let mine = pass.mine;
+        if core::mem::take(&mut self.has_definitions) && self.read_definitions()? {
+            let flag = mine.deferred(DeferredWork::MissingTables);
+            flag.begin();
+            flag.end();
+        }
         // During a restore, streams may seem to lack tables that are yet to be restored.
         if may_be(mine) && transaction(catalog::is_being_restored)? {
             return Ok(false);
@@ -61,6 +74,23 @@ impl Deferred {
         Ok(is_table_made)
     }
 
+    /// Returns true if new definitions may give a stream its table, or outdate a view. The search goes through all
+    /// streams, and a site that joins makes several definitions for each table.
+    fn read_definitions(&mut self) -> Result<bool> {
+        let may_matter = || {
+            if self.definitions.is_empty() && catalog::is_being_restored()? {
+                return Ok((true, Clock::new()));
+            }
+            let (new, held) = Concerned::since(&self.definitions)?;
+            // The layout of a table can make the scopes of its origin count.
+            let has_scopes = || Result::Ok(!new.streams.is_empty() && !catalog::scoped_tables(None)?.is_empty());
+            Ok((new.is_everything || new.has_declarations || has_scopes()?, held))
+        };
+        let Some((does_matter, held)) = chore("read new definitions", may_matter)? else { return Ok(true) };
+        self.definitions = held;
+        Ok(does_matter)
+    }
+
     /// Retries transactions that wait for other events, and, if due, those that tables have refused. Returns whether
     /// some still wait.
     fn retry_staged(&mut self) -> Result<bool> {
@@ -77,16 +107,15 @@ impl Deferred {
 impl Chore for Deferred {
     /// Schedules a check soon after a commit; at once after definitions, since events may be about to need a table.
     fn news(&mut self, pass: &Pass) -> Result<()> {
+        // A peer may take other streams now. Views can also become outdated by an update of the extension.
+        if pass.are_peers_changed || pass.commits.is_some_and(|commits| commits.is_anew) {
+            self.definitions = Clock::new();
+        }
         if pass.commits.is_none() {
             return Ok(());
         }
         let has_definitions = pass.has_definitions();
-        if has_definitions {
-            // Views can also become outdated by this site's definitions, or by an update of the extension.
-            let flag = pass.mine.deferred(DeferredWork::MissingTables);
-            flag.begin();
-            flag.end();
-        }
+        self.has_definitions |= has_definitions;
         let pause = if has_definitions && self.took < AFTER_NEWS { Duration::ZERO } else { self.took.max(AFTER_NEWS) };
         let soon = pass.now + pause;
         self.next = Some(self.next.map_or(soon, |next| next.min(soon)));

@@ -126,5 +126,9 @@ pub fn wait(time: Option<Duration>, descriptor: Option<RawFd>) -> Result<bool> {
         Err(_) if is_stopped() => return Ok(false),
         checked => checked?,
     }
+    // SAFETY: reads a flag. Health depends on settings as it does on rows.
+    if unsafe { (&raw const pg_sys::ConfigReloadPending).read_volatile() } != 0 {
+        crate::state::shared::note_write();
+    }
     guc::reload_if_asked().map(|()| true)
 }

@@ -5,10 +5,8 @@
 
 use crate::catalog::{self, SchemaNote, SchemaProgress, SchemaStage};
 use crate::error::{Result, state};
-use crate::log::heads;
 use crate::log::place::{Standing, standing};
 use crate::pg::attempt::{LockTimeout, if_possible};
-use crate::pg::scan::Visibility;
 use crate::pg::subtransaction;
 use crate::state::shared::DatabaseSlot;
 use crate::tracking::declare::concerned_tables::Concerned;
@@ -160,14 +158,9 @@ impl KeyBlocks {
 
     /// Takes the tables that new definitions concern off the settled ones.
     fn read_definitions(&mut self) -> Result<()> {
-        let Some(stream) = catalog::definitions_stream()? else { return Ok(()) };
-        let held = heads::clock(Some(&stream), Visibility::Snapshot)?;
-        let mut concerned = Concerned { is_everything: true, ..Concerned::default() };
-        if !self.definitions.is_empty() && self.definitions <= held {
-            let new = held.difference(&self.definitions);
-            let lanes =
-                new.iter().map(|dot| (dot.site, dot.lane, self.definitions.get(dot.site, dot.stream, dot.lane)));
-            concerned = Concerned::read(stream.table, &Vec::from_iter(lanes))?;
+        let (mut concerned, held) = Concerned::since(&self.definitions)?;
+        if held.is_empty() {
+            return Ok(());
         }
         if concerned.is_everything || !concerned.streams.is_empty() {
             self.are_ranges_due = !catalog::tracked_tables()?.is_empty();

@@ -57,6 +57,31 @@ def many(bench: Bench) -> Iterator[Figure]:
         yield Figure(f"… ÷ {count} tables", large / small, 12)
 
 
+def at_rest(bench: Bench) -> Iterator[Figure]:
+    """Two connected sites, and a subscription of logical replication with the same tables."""
+    count, seconds = bench.size(20, 500), bench.size(10, 180)
+    with bench.lab() as lab:
+        a, b = lab.sharing(create(count), fill(count), "{}")
+        settings = ("shared_preload_libraries=", "wal_level=logical")
+        near, far = lab.server("near", *settings), lab.server("far", *settings)
+        near(f"{create(count)}; CREATE PUBLICATION everything FOR ALL TABLES")
+        far(create(count))
+        far(f"CREATE SUBSCRIPTION everything CONNECTION '{near.url}' PUBLICATION everything WITH (copy_data = false)")
+        for site in (a, b):
+            # This would follow from the set-up in the first hour.
+            site("SELECT count(*) FROM gundb.self_check()")
+            site("SELECT gundb.review_conflicts(), gundb.acknowledge()")
+        servers = {"the site that is dialled": a, "the site that dials": b, "a publisher": near, "a subscriber": far}
+        for server in servers.values():
+            server("VACUUM ANALYZE")
+        time.sleep(seconds / 2)
+        before = [server.cpu_s() for server in servers.values()]
+        time.sleep(seconds)
+        for (name, server), then in zip(servers.items(), before, strict=True):
+            share = 100 * (server.cpu_s() - then) / seconds
+            yield Figure(f"at rest with {count} tables: {name}, % of a core", share, 0.5 if server in (a, b) else None)
+
+
 def chores(bench: Bench) -> Iterator[Figure]:
     count = bench.size(20, 200)
     updates = bench.size(200, 1_000)

@@ -3,7 +3,7 @@
 
 use serde::Deserialize;
 
-use crate::health::{Check, Code, Finding, Problem, Status, Tool};
+use crate::health::{Check, Code, DAILY_BYTES, Finding, HISTORIES_WARNING_DAYS, Problem, Status, Tool};
 use crate::quantity::quantity;
 use crate::report::{Link, links_finding};
 
@@ -24,7 +24,15 @@ pub enum Facts {
     /// Lead of this site's stamps over its system clock, and the lead from which events wait.
     Clock { ahead_ms: u64, ahead_max_ms: u64 },
     /// Size of the events, their growth during the last day, and the free bytes on their disk.
-    Disk { bytes: u64, bytes_a_day: u64, free: Option<u64>, problem: Option<String> },
+    Disk {
+        bytes: u64,
+        bytes_a_day: u64,
+        free: Option<u64>,
+        problem: Option<String>,
+        /// The growth of each history that is older than a day and has no retention, with the name of its stream.
+        #[serde(default)]
+        histories: Vec<(String, u64)>,
+    },
     /// The peers, and the time in milliseconds since 1970. Only from a database with an extension before 0.4.0.
     Peers { peers: Vec<Peer>, now_ms: u64 },
     /// Greatest difference between this system clock and a peer's, the lead from which events wait, and the name of
@@ -95,8 +103,11 @@ impl Facts {
             Facts::Disk { problem: Some(ref lock), .. } => {
                 Finding::of_one(Check::Disk, Problem::locked(format!("Cannot be checked now: {lock}.")))
             }
-            Facts::Disk { bytes, bytes_a_day, free, .. } => {
+            Facts::Disk { bytes, bytes_a_day, free, ref histories, .. } => {
+                let growing = free.and_then(|free| growing_histories(histories, free));
                 Finding::of_one(Check::Disk, disk(bytes, bytes_a_day, free, tool))
+                    .with_problems(Check::Disk, Vec::from_iter(growing))
+                    .figure(DAILY_BYTES, bytes_a_day)
             }
             Facts::Peers { ref peers, now_ms } => {
                 let links = Vec::from_iter(peers.iter().map(|peer| peer.link(now_ms)));
@@ -168,8 +179,21 @@ fn disk(bytes: u64, bytes_a_day: u64, free: Option<u64>, tool: Tool) -> Problem 
     let retain = tool.either("gundb.set_retention", "gundb stream retain");
     Problem::new(Code::DiskFilling, Status::Warning.when(days < DISK_WARNING_DAYS), message)
         .figure("free_bytes", free)
-        .figure("daily_bytes", bytes_a_day)
+        .figure(DAILY_BYTES, bytes_a_day)
         .advise(format!("Make room, or drop old events with {retain}."))
+}
+
+/// Warns early, since closing histories needs a decision, and frees nothing until all sites have acknowledged it.
+pub fn growing_histories(histories: &[(String, u64)], free: u64) -> Option<Problem> {
+    let bytes_a_day = histories.iter().map(|(_, bytes)| bytes).sum();
+    let days = free.checked_div(bytes_a_day).filter(|days| *days < HISTORIES_WARNING_DAYS)?;
+    let (fastest, _) = histories.iter().max_by_key(|(_, bytes)| bytes)?;
+    let message = format!(
+        "At the rate of the last day, the histories of tables fill the disk in {}. \"{fastest}\" grows most.",
+        quantity(days, "day")
+    );
+    let problem = Problem::warning(Code::HistoriesGrowing, message);
+    Some(problem.command("Make room, or see what closing them would mean", "gundb table close public 90d"))
 }
 
 fn skew(skew_ms: Option<u64>, ahead_max_ms: u64, peer: Option<String>) -> Problem {
@@ -340,9 +364,18 @@ mod tests {
     }
 
     #[test]
+    fn histories_that_fill_the_disk_within_half_a_year_are_a_warning() {
+        let histories = [("stock".to_owned(), 600), ("sale".to_owned(), 400)];
+        let problem = growing_histories(&histories, 182_999).expect("a warning");
+        assert!(problem.message.ends_with("in 182 days. \"stock\" grows most."), "{}", problem.message);
+        assert_eq!((growing_histories(&histories, 183_000), growing_histories(&[], 0)), (None, None));
+    }
+
+    #[test]
     fn disk_that_is_full_within_three_days_is_a_warning() {
         let judge = |bytes_a_day| {
-            Facts::Disk { bytes: 8_000_000, bytes_a_day, free: Some(10_000_000), problem: None }.judge(Tool::Shell)
+            Facts::Disk { bytes: 8_000_000, bytes_a_day, free: Some(10_000_000), problem: None, histories: Vec::new() }
+                .judge(Tool::Shell)
         };
         let [soon, later, never] = [4_000_000, 1_000_000, 0].map(judge);
         assert_eq!([soon.status, later.status, never.status], [Status::Warning, Status::Ok, Status::Ok]);

@@ -101,6 +101,13 @@ impl Check {
         matches!(self, Check::Worker | Check::Peers | Check::Skew | Check::Reports | Check::Transfers)
     }
 
+    /// Returns true if the check reads every table or stream, and no time that passes can give it a new problem. Those
+    /// of `Disk` also depend on the free space, and `Tables` has one about changes that have waited for a week.
+    pub fn lasts_until_a_write(self) -> bool {
+        use Check::{Adoption, Clocks, Copies, Disk, ForeignKeys, Tables, Triggers, Views};
+        matches!(self, Tables | Disk | Triggers | Views | ForeignKeys | Adoption | Copies | Clocks)
+    }
+
     /// Returns true if a database runs the check for each report. It uses the results of the others for a while.
     pub fn is_quick(self) -> bool {
         use Check::{Clock, Lanes, Pending, Restore, SelfCheck, Standing, Version, Worker};

@@ -55,6 +55,7 @@ codes! {
     StandbyAwaited = "standby_awaited", "Events wait for a standby";
     StandbyAsynchronous = "standby_asynchronous", "A failover could make things count twice";
     DiskFilling = "disk_filling", "The disk is filling up";
+    HistoriesGrowing = "histories_growing", "Histories of tables will fill the disk";
     DiskUnmeasured = "disk_unmeasured", "The free space on the disk is not known";
     ClockLarge = "clock_large", "The site's vector clock is very large";
 

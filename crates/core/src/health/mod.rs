@@ -20,3 +20,8 @@ pub use check::Check;
 pub use code::Code;
 pub use finding::Finding;
 pub use problem::{Problem, Remedy, Status, Tool};
+
+/// Days until histories alone fill the disk, below which somebody should decide to close them.
+pub(crate) const HISTORIES_WARNING_DAYS: u64 = 183;
+/// Name of the figure with the growth of all events.
+pub(crate) const DAILY_BYTES: &str = "daily_bytes";

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::health::{Code, Finding, Problem, Status};
+use crate::health::{Check, Code, DAILY_BYTES, Finding, HISTORIES_WARNING_DAYS, Problem, Status};
 
 /// Maximum problems of one code that an alert describes.
 const DESCRIBED_MAX: usize = 5;
@@ -16,6 +16,10 @@ const DESCRIBED_MAX: usize = 5;
 const REST: u64 = 100;
 const REST_IF_CRITICAL: u64 = 20;
 const REST_MAX_MS: u64 = 60_000;
+/// Takes the place of both factors while nobody writes.
+const REST_IF_IDLE: u64 = 1_000;
+/// Time after which all checks run again although nobody has written.
+const LASTING_MAX_MS: u64 = 3_600_000;
 
 /// The problems of one code that a health check has found.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -78,6 +82,27 @@ pub struct KeptAlerts {
     made_ms: u64,
     /// Time after which they are to run again.
     rest_ms: u64,
+    /// None unless some results [last until a write](Check::lasts_until_a_write).
+    lasting: Option<Lasting>,
+}
+
+/// The state of a database on which those results depend.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Circumstances {
+    /// A number that changes with each write.
+    pub writes: u64,
+    /// Free bytes on the disk.
+    pub free: u64,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+struct Lasting {
+    writes: u64,
+    /// The free bytes below which the disk may have a problem.
+    free_min: u64,
+    until_ms: u64,
+    /// Time after which the other checks are to run again.
+    rest_ms: u64,
 }
 
 impl KeptAlerts {
@@ -86,7 +111,52 @@ impl KeptAlerts {
         let is_critical = findings.iter().any(|finding| finding.status == Status::Critical);
         let rest_ms =
             now_ms.abs_diff(begun_ms).max(1).saturating_mul(if is_critical { REST_IF_CRITICAL } else { REST });
-        KeptAlerts { alerts: Alert::of(findings, now_ms), made_ms: now_ms, rest_ms: rest_ms.min(REST_MAX_MS) }
+        KeptAlerts {
+            alerts: Alert::of(findings, now_ms),
+            made_ms: now_ms,
+            rest_ms: rest_ms.min(REST_MAX_MS),
+            lasting: None,
+        }
+    }
+
+    /// Like [`KeptAlerts::new`] for a database. `writes` was read before the checks began.
+    pub fn until_a_write(findings: Vec<Finding>, writes: u64, begun_ms: u64, now_ms: u64) -> KeptAlerts {
+        let lasting = || findings.iter().filter(|finding| lasts(&finding.check));
+        let is_passing = |problem: &Problem| [Code::Locked, Code::CheckFailed].contains(&problem.code);
+        let is_sound = !lasting().flat_map(|finding| &finding.problems).any(is_passing);
+        let daily_bytes = lasting().filter_map(|finding| finding.figures.get(DAILY_BYTES)).max().copied();
+        let lasting = is_sound.then_some(Lasting {
+            writes,
+            free_min: daily_bytes.unwrap_or(0).saturating_mul(HISTORIES_WARNING_DAYS),
+            until_ms: now_ms + LASTING_MAX_MS,
+            rest_ms: idle_rest_ms(begun_ms, now_ms),
+        });
+        KeptAlerts { lasting, ..KeptAlerts::new(findings, begun_ms, now_ms) }
+    }
+
+    /// Returns true if the results that last until a write still hold.
+    pub fn still_last(&self, now_ms: u64, now: Circumstances) -> bool {
+        self.lasting.is_some_and(|then| {
+            then.writes == now.writes && then.free_min <= now.free && (self.made_ms..then.until_ms).contains(&now_ms)
+        })
+    }
+
+    /// Like [`KeptAlerts::is_due`], with a longer rest while nobody writes.
+    pub fn is_due_in(&self, now_ms: u64, now: Circumstances) -> bool {
+        match self.lasting.filter(|_| self.still_last(now_ms, now)) {
+            Some(lasting) => now_ms - self.made_ms >= lasting.rest_ms,
+            None => self.is_due(now_ms),
+        }
+    }
+
+    /// Replaces the results of the other checks by those that have run from `begun_ms` until now.
+    #[must_use]
+    pub fn with_others(self, findings: Vec<Finding>, begun_ms: u64, now_ms: u64) -> KeptAlerts {
+        let mut alerts = Vec::from_iter(self.at(now_ms).filter(|alert| lasts(&alert.check)));
+        alerts.extend(Alert::of(findings, now_ms));
+        alerts.sort_by_key(|alert| Check::named(&alert.check));
+        let lasting = self.lasting.map(|lasting| Lasting { rest_ms: idle_rest_ms(begun_ms, now_ms), ..lasting });
+        KeptAlerts { alerts, made_ms: now_ms, lasting, ..self }
     }
 
     /// Returns true if the checks are to run again.
@@ -97,7 +167,8 @@ impl KeptAlerts {
     /// Returns the same alerts, for other processes to use while this one runs the checks.
     #[must_use]
     pub fn prolonged(self, now_ms: u64) -> KeptAlerts {
-        KeptAlerts { rest_ms: now_ms.abs_diff(self.made_ms).saturating_add(self.rest_ms.min(REST_MAX_MS)), ..self }
+        let rest_ms = now_ms.abs_diff(self.made_ms).saturating_add(self.rest_ms.min(REST_MAX_MS));
+        KeptAlerts { rest_ms, lasting: None, ..self }
     }
 
     /// Returns the alerts with their present ages.
@@ -107,4 +178,12 @@ impl KeptAlerts {
             move |alert: &Alert| Alert { age_ms: alert.age_ms.map(|ms| ms.saturating_add(passed_ms)), ..alert.clone() };
         self.alerts.iter().map(aged)
     }
+}
+
+fn lasts(check: &str) -> bool {
+    Check::named(check).is_some_and(Check::lasts_until_a_write)
+}
+
+fn idle_rest_ms(begun_ms: u64, now_ms: u64) -> u64 {
+    now_ms.abs_diff(begun_ms).max(1).saturating_mul(REST_IF_IDLE).min(REST_MAX_MS)
 }

@@ -311,3 +311,25 @@ fn kept_alerts_age_without_being_news_and_cost_a_hundredth_of_the_time() {
     assert_eq!(at(2_500).alerts[0].age_ms, Some(1_500));
     assert_eq!(at(2_500).substance(), at(1_000).substance());
 }
+
+#[test]
+fn results_of_tables_last_until_a_write_less_room_or_an_hour() {
+    let disk = Finding::of_one(health::Check::Disk, Problem::new(Code::DiskFilling, Status::Ok, "Room."));
+    let unfit = Finding::of_one(health::Check::Tables, Problem::critical(Code::TableUnfit, "Unfit."));
+    let kept = KeptAlerts::until_a_write(vec![disk.figure(health::DAILY_BYTES, 10_u64), unfit], 4, 900, 1_000);
+    let idle = Circumstances { writes: 4, free: 1_830 };
+    assert_eq!([60_999, 61_000].map(|now_ms| kept.is_due_in(now_ms, idle)), [false, true]);
+    for changed in [Circumstances { writes: 5, ..idle }, Circumstances { free: 1_829, ..idle }] {
+        assert_eq!([2_999, 3_000].map(|now_ms| kept.is_due_in(now_ms, changed)), [false, true]);
+        assert!(!kept.still_last(3_000, changed));
+    }
+    let paused = Finding::of_one(health::Check::Peers, Problem::warning(Code::PeerPaused, "Paused."));
+    let later = kept.with_others(vec![paused], 61_000, 61_010);
+    assert_eq!(Vec::from_iter(later.at(61_010).map(|alert| alert.check)), ["peers", "tables"]);
+    assert_eq!([71_009, 71_010].map(|now_ms| later.is_due_in(now_ms, idle)), [false, true]);
+    assert_eq!([61_009, 3_600_999, 3_601_000].map(|now_ms| later.still_last(now_ms, idle)), [false, true, false]);
+    assert_eq!(Vec::from_iter(later.with_others(Vec::new(), 0, 71_010).at(71_010).map(|it| it.check)), ["tables"]);
+
+    let locked = Finding::of_one(health::Check::Tables, Problem::locked("Locked."));
+    assert!(!KeptAlerts::until_a_write(vec![locked], 4, 900, 1_000).still_last(1_000, idle));
+}

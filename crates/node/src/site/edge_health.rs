@@ -164,7 +164,13 @@ fn disk(edge: &Edge, now_ms: u64) -> Result<Facts> {
     let count = |after: &Clock| edge.snapshot()?.event_counts(after, &clock).map(|counts| counts.values().sum::<u64>());
     let bytes = edge.file_bytes();
     let bytes_a_day = (bytes as f64 * count(&yesterday)? as f64 / count(&Clock::new())?.max(1) as f64) as u64;
-    Ok(Facts::Disk { bytes, bytes_a_day, free: edge.disk().map(|disk| disk.free), problem: None })
+    Ok(Facts::Disk {
+        bytes,
+        bytes_a_day,
+        free: edge.disk().map(|disk| disk.free),
+        problem: None,
+        histories: Vec::new(),
+    })
 }
 
 fn pending(edge: &Edge) -> Result<Facts> {
