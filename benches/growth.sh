@@ -179,7 +179,7 @@ grow_sites() {
 
 fill_site() { sql -d "$1" -c "DO \$\$ BEGIN FOR n IN 1..$2 LOOP INSERT INTO moves (type) VALUES ('Happened'); COMMIT; END LOOP; END \$\$"; }
 
-(($#)) || set -- events streams lanes clocks sites lines gather rows tables chores catchup appends memory
+(($#)) || set -- events streams lanes clocks sites lines gather rows tables chores catchup appends memory rest first large
 curves=() scenarios=()
 for row; do
     if declare -F "grow_$row" >/dev/null; then curves+=("$row"); else scenarios+=("$row"); fi

@@ -2,7 +2,7 @@
 # Instructions per operation of gundb and its rivals on PostgreSQL 15, counted by callgrind. Other load on the machine
 # does not change them. `make bench NAME=instructions` builds a release and calls this.
 #
-#   instructions.sh [ROW ...]   insert view daily update bulk read query · arrive live relay · partitions scopes released
+#   instructions.sh [ROW ...]   insert view daily update bulk read query · arrive live tpcb relay · partitions scopes released
 #
 #   BENCH_BEFORE=FILE           the results.tsv of a build without signatures, as a further rival
 #   BENCH_RELEASED=DIRECTORY    for the row released: a checkout of 0.4.0, after its `make bench-queries`
@@ -13,7 +13,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-readonly all_rows='insert view daily update bulk read query arrive live relay partitions scopes'
+readonly all_rows='insert view daily update bulk read query arrive live tpcb relay partitions scopes'
 rows=" ${*:-$all_rows} "
 for row in $rows; do
     [[ " $all_rows released " == *" $row "* ]] || { sed -n '5s/^# *//p' "$0" >&2; exit 2; }
@@ -280,15 +280,16 @@ declare -A questions answers
 # Makes each event and each backlog recognisable.
 mark=0
 
+# connect DATABASE [SESSION]: by default, the session has the name of its database.
 connect() {
-    local question answer
-    mkfifo "$home/$1.in" "$home/$1.out"
-    sql -d "$1" <"$home/$1.in" >"$home/$1.out" &
-    exec {question}>"$home/$1.in" {answer}<"$home/$1.out"
-    questions[$1]=$question answers[$1]=$answer
+    local question answer session=${2-$1}
+    mkfifo "$home/$session.in" "$home/$session.out"
+    sql -d "$1" <"$home/$session.in" >"$home/$session.out" &
+    exec {question}>"$home/$session.in" {answer}<"$home/$session.out"
+    questions[$session]=$question answers[$session]=$answer
 }
 
-# ask DATABASE STATEMENT
+# ask SESSION STATEMENT
 ask() {
     local line
     printf '%s;\n\\echo .\n' "$2" >&"${questions[$1]}"
@@ -380,11 +381,73 @@ exchange() {
     sent=$(profile_of "$sender" 2) received=$(profile_of "$receiver" 2)
 }
 
+# Gives all four databases the tables of pgbench. The subscription is not running yet.
+make_bank() {
+    local database sums='{"pgbench_accounts": {"sum": ["abalance"]}, "pgbench_tellers": {"sum": ["tbalance"]},
+                          "pgbench_branches": {"sum": ["bbalance"]}}'
+    local tables=pgbench_accounts,pgbench_tellers,pgbench_branches,pgbench_history
+    for database in here there near far; do
+        pgbench --initialize --quiet --scale=2 --init-steps="dt$([[ $database == there ]] || echo G)p" $database 2>/dev/null
+        prepare -d $database -c 'ALTER TABLE pgbench_history ADD id bigserial PRIMARY KEY'
+    done
+    prepare -d near -c "ALTER PUBLICATION moves ADD TABLE $tables"
+    prepare -d far -c 'ALTER SUBSCRIPTION moves ENABLE' -c 'ALTER SUBSCRIPTION moves REFRESH PUBLICATION WITH (copy_data = false)' \
+        -c 'ALTER SUBSCRIPTION moves DISABLE'
+    prepare -d here -c "SELECT gundb.track_schema(tables => '{$tables}', options => '$sums')" -c "SELECT gundb.sync_now('there', '5 min')"
+    prepare -d there -c "SELECT gundb.track_schema(tables => '{$tables}')"
+    await there 'count(*) = 200000 FROM pgbench_accounts'
+    for database in here there near far; do prepare -d $database -c 'VACUUM ANALYZE'; done
+}
+
+# deliver_tpcb WAY DELIVERIES: each has 13 transactions of each of the sessions in `clients`.
+deliver_tpcb() {
+    local delivery client i aid tid bid delta
+    for ((delivery = 0; delivery < $2; delivery++)); do
+        kill -STOP "$sender"
+        for client in "${clients[@]}"; do
+            for ((i = 0; i < 13; i++)); do
+                aid=$(((RANDOM * 32768 + RANDOM) % 200000 + 1)) tid=$((RANDOM % 20 + 1)) bid=$((RANDOM % 2 + 1))
+                delta=$((RANDOM % 10001 - 5000))
+                echo "BEGIN;
+                    UPDATE pgbench_accounts SET abalance = abalance + $delta WHERE aid = $aid;
+                    SELECT abalance FROM pgbench_accounts WHERE aid = $aid \\gset
+                    UPDATE pgbench_tellers SET tbalance = tbalance + $delta WHERE tid = $tid;
+                    UPDATE pgbench_branches SET bbalance = bbalance + $delta WHERE bid = $bid;
+                    INSERT INTO pgbench_history (tid, bid, aid, delta, mtime) VALUES ($tid, $bid, $aid, $delta, CURRENT_TIMESTAMP);
+                    END;"
+            done >&"${questions[$client]}"
+        done
+        for client in "${clients[@]}"; do ask "$client" ''; done
+        kill -CONT "$sender"
+        until_true "${to[$1]}" "count(*) = $(ask "${from[$1]}" 'SELECT count(*) FROM pgbench_history') FROM pgbench_history"
+    done
+}
+
+# count_tpcb WAY: the writers, the sender and the receiver.
+count_tpcb() {
+    local client clients=("$1"-{1..4}) written=() deliveries=10 transactions=520
+    RANDOM=1
+    for client in "${clients[@]}"; do connect "${from[$1]}" "$client"; done
+    exchange "$1" deliver_tpcb "$1" 4
+    for client in "${clients[@]}"; do ask "$client" 'SELECT pg_jit_available()' >/dev/null; done
+    exchange "$1" deliver_tpcb "$1" $deliveries
+    for client in "${clients[@]}"; do
+        # Their profiles have ended, since they have reloaded the configuration before this statement.
+        written+=("$(profile_of "$(ask "$client" 'SELECT pg_backend_pid()')" 2)")
+        printf '\\q\n' >&"${questions[$client]}"
+    done
+    record "k-tpcb-writer-$1" $transactions "${written[@]}"
+    record "k-tpcb-sender-$1" $transactions "$sent"
+    record "k-tpcb-receiver-$1" $transactions "$received"
+    record "k-tpcb-$1" $transactions "${written[@]}" "$sent" "$received"
+}
+
 two_sites() {
     local way database table sent received
     local each="FOR i IN 1 .. $((4 * n)) LOOP UPDATE shared $change = 2 + i * 7919 % 9999; COMMIT; END LOOP"
     start wal_level=logical
     make_two_sites
+    if wants tpcb; then make_bank; fi
     if wants live; then from[many]=many_here to[many]=many_there; fi
     restart_counted
     for database in "${from[@]}" "${to[@]}"; do connect "$database"; done
@@ -404,6 +467,7 @@ two_sites() {
             exchange $way backlog $way "UPDATE shared $change BETWEEN 10001 AND 10000 + 10 * $n"
             record k-arrive-bulk-$way $((10 * n)) "$received"
         fi
+        if wants tpcb && [[ $way != many ]]; then count_tpcb $way; fi
         if wants arrive && [[ $way == gundb ]]; then
             for table in blocks interleaved; do
                 exchange $way backlog $way "INSERT INTO $table OVERRIDING USER VALUE TABLE shared LIMIT $((4 * n))"
@@ -559,7 +623,7 @@ scopes() {
 }
 
 if wants insert view daily update bulk read query; then one_site; fi
-if wants arrive live; then two_sites; fi
+if wants arrive live tpcb; then two_sites; fi
 if wants relay; then three_sites; fi
 if wants partitions; then partitions; fi
 if wants scopes; then scopes; fi

@@ -171,6 +171,11 @@ ROWS = [
             ("from commit to visible, 200 streams", "live-many", "live-native", "logical replication", None),
         )
     ),
+    Row("TPC-B at both sites", "k-tpcb-gundb", "k-tpcb-native", "logical replication", " k", most=1_800),
+    *(
+        Row(f"… the {part}", f"k-tpcb-{part}-gundb", f"k-tpcb-{part}-native", "logical replication", " k")
+        for part in ("writer", "sender", "receiver")
+    ),
     Row("catching up, an event", "k-catch-up", unit=" k"),
     Row("… through a relay", "k-relayed", unit=" k"),
     *(

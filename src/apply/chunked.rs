@@ -10,6 +10,7 @@ use crate::apply::store::{self, StoredLanes};
 use crate::apply::{REFUSED, Work, batch, constraints, staged_json};
 use crate::catalog::{self, BufferKey, Refused, Staged};
 use crate::error::{Result, internal};
+use crate::pg::progress::Progress;
 use crate::pg::subtransaction::Subtransaction;
 use crate::state::deferred::DeferredWork;
 use crate::state::transaction;
@@ -111,17 +112,18 @@ impl Work<'_> {
         if let Verdict::Take(fresh) = &verdict {
             store::announce(self.database, summary.ends)?;
             let begun = Subtransaction::begin()?;
-            let objection = match store::refusal(self.store_parts(chunked, fresh, &mut stored))? {
-                Ok(None) => None,
-                Ok(Some((refusal, evidence))) => {
-                    summary.evidence = Some(evidence);
-                    Some(Verdict::Refuse(refusal))
-                }
-                Err(why) => {
-                    self.objections.insert(chunked.id, why);
-                    Some(Verdict::Wait(Wait::Rules))
-                }
-            };
+            let objection =
+                match store::refusal(self.store_parts(chunked, fresh, summary.streams.values().sum(), &mut stored))? {
+                    Ok(None) => None,
+                    Ok(Some((refusal, evidence))) => {
+                        summary.evidence = Some(evidence);
+                        Some(Verdict::Refuse(refusal))
+                    }
+                    Err(why) => {
+                        self.objections.insert(chunked.id, why);
+                        Some(Verdict::Wait(Wait::Rules))
+                    }
+                };
             match objection {
                 None => begun.release()?,
                 Some(objection) => {
@@ -175,7 +177,9 @@ impl Work<'_> {
             has_step: false,
             evidence: None,
         };
+        let mut progress = Progress::new(|done| Ok(format!("a large transaction: {done} events checked")));
         chunked.each_part(self.local, self.leaves_out, |Part { events, epochs, ends, .. }| {
+            progress.advance(events.len() as u64)?;
             summary.judging.ends(ends);
             summary.ends = summary.ends.max(ends);
             self.local.learn(&epochs)?;
@@ -207,10 +211,13 @@ impl Work<'_> {
         &self,
         chunked: &ChunkedTransaction,
         fresh: &Fresh,
+        total: u64,
         stored: &mut StoredLanes,
     ) -> Result<Option<(Refusal, Refused)>> {
         let mut repeated = None;
+        let mut progress = Progress::new(|done| Ok(format!("a large transaction: {done} of {total} events stored")));
         chunked.each_part(self.local, self.leaves_out, |Part { mut events, .. }| {
+            progress.advance(events.len() as u64)?;
             events.retain(|event| fresh.has(event));
             if repeated.is_none() {
                 repeated = match self.local.repeated_id(events.iter())? {

@@ -5,7 +5,7 @@ use crate::apply::local_state::{LocalState, OpenStream};
 use crate::catalog;
 use crate::error::{Error, ErrorClass, Result};
 use crate::log::projections::{self, Arrival, StreamArrival};
-use crate::log::rows::{self, Fires};
+use crate::log::rows::{self, Fires, Indexing};
 use crate::log::{returned_work, run};
 use crate::pg::attempt::AttemptError;
 use crate::pg::{spi, subtransaction};
@@ -88,7 +88,9 @@ fn store_in(open: &OpenStream, events: &[&Event]) -> Result<()> {
     // SAFETY: the table is open.
     if unsafe { rows::are_plain(open.relation(), Fires::Replica)? } {
         // SAFETY: as above.
-        return spi::as_table_owner(stream.table, || unsafe { rows::insert(open.relation(), stream, events) });
+        return spi::as_table_owner(stream.table, || unsafe {
+            rows::insert(open.relation(), stream, events, Indexing::AtOnce)
+        });
     }
     // Frees the statement's arguments at once, since a large transaction may have many.
     let mut memory = PgMemoryContexts::new("gundb statement");

@@ -14,6 +14,7 @@
 //! | `erasure` | orders to forget, retention and cuts |
 //! | `argument` | conversion of gundb's values into statement arguments |
 //! | `denial` | refusals for lack of rights, each with the statement that gives the right |
+//! | `direct` | writes to gundb's own tables without a statement |
 //! | `documents` | processing of JSON documents by PostgreSQL |
 //! | `extension` | the extension in this database: its owner, types and version |
 //! | `feature` | the features that the installed version of the extension has |
@@ -27,6 +28,7 @@
 
 mod argument;
 mod denial;
+mod direct;
 mod documents;
 mod epochs;
 mod erasure;

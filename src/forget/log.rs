@@ -64,7 +64,7 @@ impl From<ForgetError> for Failure {
 impl DatabaseLog {
     /// Opens all streams for reading through the active snapshot.
     pub fn for_reading() -> Result<DatabaseLog> {
-        DatabaseLog::of(catalog::streams()?)
+        heads::with_all(|streams| DatabaseLog::of(streams.iter().cloned()))
     }
 
     /// Opens only the stream of definitions for reading, which costs the same among many streams.

@@ -7,7 +7,7 @@
 
 use crate::catalog::RowEvent;
 use crate::error::Result;
-use crate::log::rows::{self, Fires};
+use crate::log::rows::{self, Fires, Indexing};
 use crate::log::stamp::{Content, Writer, coordinates};
 use crate::settings;
 use crate::state::stream::Stream;
@@ -37,7 +37,13 @@ pub unsafe fn is_possible(relation: pg_sys::Relation, stream: &Stream) -> Result
 ///
 /// # Safety
 /// `relation` is the stream's open table, and appending [`is_possible`].
-pub unsafe fn append(relation: pg_sys::Relation, stream: &Stream, new: Vec<RowEvent>, meta: &str) -> Result<()> {
+pub unsafe fn append(
+    relation: pg_sys::Relation,
+    stream: &Stream,
+    new: Vec<RowEvent>,
+    meta: &str,
+    indexing: Indexing,
+) -> Result<()> {
     let writer = Writer::open()?;
     // All events are stamped before any is stored, so the first stamp is noted for all keys.
     let mut target = Some(Target::all_keys(stream.table)?);
@@ -63,7 +69,7 @@ pub unsafe fn append(relation: pg_sys::Relation, stream: &Stream, new: Vec<RowEv
     }
     // SAFETY: as above.
     unsafe {
-        rows::insert(relation, stream, &events.iter().collect::<Vec<_>>())?;
+        rows::insert(relation, stream, &events.iter().collect::<Vec<_>>(), indexing)?;
         if stream.views.is_empty() { Ok(()) } else { fold_appended(relation) }
     }
 }

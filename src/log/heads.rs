@@ -214,8 +214,8 @@ pub fn clock_now(at: Visibility) -> Result<Option<Clock>> {
     with_all(|tables| Ok(Reader::new(at, Some(Deadline::after_ms(0))).clock(tables)?.ok()))
 }
 
-/// Calls `f` with all streams.
-fn with_all<T>(f: impl FnOnce(&[StreamTable]) -> Result<T>) -> Result<T> {
+/// Calls `f` with all streams. A process that exchanges events has them in a cache.
+pub fn with_all<T>(f: impl FnOnce(&[StreamTable]) -> Result<T>) -> Result<T> {
     if is_exchanging() { f(&catalog::current_streams()?) } else { f(&catalog::streams()?) }
 }
 

@@ -9,7 +9,7 @@ use crate::state::shared::DatabaseSlot;
 use crate::state::stream::{self, Stream};
 use crate::state::transaction::{self, HeldLane};
 use crate::state::{lane_heads, last_writers};
-use gundb_core::{Chain, Lane, Run, SiteId};
+use gundb_core::{Chain, Hlc, Lane, Run, SiteId};
 use pgrx::pg_sys;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -41,8 +41,8 @@ pub unsafe fn hold(
     let generation = unsafe { stream::is_guarded(relation)? }.then(lane_heads::generation);
     let read = || -> Result<HeldLane> {
         Ok(match unsafe { Scan::begin(relation, stream.primary_key, Visibility::Latest)?.head(site, lane) } {
-            Some(head) => HeldLane { lane, seq: head.seq, chain: head.chain, generation },
-            None => HeldLane { lane, seq: 0, chain: Chain::genesis(*site, stream.id, lane), generation },
+            Some(head) => HeldLane { lane, seq: head.seq, hlc: head.hlc, chain: head.chain, generation },
+            None => HeldLane { lane, seq: 0, hlc: Hlc::MIN, chain: Chain::genesis(*site, stream.id, lane), generation },
         })
     };
     let cached = lane_heads::take(stream.table, lane).filter(|cached| cached.generation == generation);

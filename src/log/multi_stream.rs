@@ -38,21 +38,35 @@ fn parts(site: &SiteId, xact: Hlc, written: Vec<(pg_sys::Oid, Lane, u64)>) -> Re
     let mut parts = BTreeMap::new();
     let mut greatest = Hlc::MIN;
     for (table, lane, after) in written {
-        // A rollback to a savepoint may have removed them all, so count what is there.
-        // SAFETY: the table was written by this transaction, so it is locked and exists (unless dropped since).
-        unsafe {
-            let relation = pg_sys::try_relation_open(table, pg_sys::AccessShareLock as i32);
-            if relation.is_null() {
-                continue;
+        let read = || read_head(site, xact, table, lane);
+        let held = transaction::with(|t| t.held(table)).filter(|held| held.lane == lane && held.seq > after);
+        let head = match held.zip(stream::known(table)) {
+            Some((held, stream)) => {
+                debug_assert_eq!(read()?, Some((stream.id, held.seq, held.hlc)), "stale head of a lane");
+                Some((stream.id, held.seq, held.hlc))
             }
-            let stream = stream::of_relation(relation)?;
-            let head = Scan::begin(relation, stream.primary_key, Visibility::Latest)?.head(site, lane);
-            pg_sys::relation_close(relation, pg_sys::NoLock as i32);
-            if let Some(head) = head.filter(|head| head.seq > after && head.xact == xact) {
-                greatest = greatest.max(head.hlc);
-                *parts.entry(stream.id).or_default() += head.seq - after;
-            }
+            None => read()?,
+        };
+        if let Some((stream, seq, hlc)) = head.filter(|(_, seq, _)| *seq > after) {
+            greatest = greatest.max(hlc);
+            *parts.entry(stream).or_default() += seq - after;
         }
     }
     Ok((parts, greatest))
+}
+
+/// Returns the stream, and the seq and stamp of a lane's last event, if that is the transaction's. A rollback to a
+/// savepoint or ON CONFLICT may have removed any of its events.
+fn read_head(site: &SiteId, xact: Hlc, table: pg_sys::Oid, lane: Lane) -> Result<Option<(StreamId, u64, Hlc)>> {
+    // SAFETY: the table was written by this transaction, so it is locked and exists (unless dropped since).
+    unsafe {
+        let relation = pg_sys::try_relation_open(table, pg_sys::AccessShareLock as i32);
+        if relation.is_null() {
+            return Ok(None);
+        }
+        let stream = stream::of_relation(relation)?;
+        let head = Scan::begin(relation, stream.primary_key, Visibility::Latest)?.head(site, lane);
+        pg_sys::relation_close(relation, pg_sys::NoLock as i32);
+        Ok(head.filter(|head| head.xact == xact).map(|head| (stream.id, head.seq, head.hlc)))
+    }
 }

@@ -102,11 +102,19 @@ pub unsafe fn are_plain(relation: pg_sys::Relation, fires: Fires) -> Result<bool
     }
 }
 
+/// The time at which rows get their entries in gundb's own indexes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Indexing {
+    AtOnce,
+    /// The caller builds the indexes again before anything reads the table.
+    Later,
+}
+
 /// Inserts events as they are.
 ///
 /// # Safety
 /// `relation` is open and [`are_plain`].
-pub unsafe fn insert(relation: pg_sys::Relation, stream: &Stream, events: &[&Event]) -> Result<()> {
+pub unsafe fn insert(relation: pg_sys::Relation, stream: &Stream, events: &[&Event], indexing: Indexing) -> Result<()> {
     let mut rows = unsafe { Rows::open(relation, stream, events.len()) };
     let mut memory = PgMemoryContexts::new("gundb rows");
     let mut rest = events;
@@ -114,7 +122,7 @@ pub unsafe fn insert(relation: pg_sys::Relation, stream: &Stream, events: &[&Eve
         let (now, later) = rest.split_at(batch(rest));
         // SAFETY: the table is open; no pointers into a batch's memory are kept after it is written.
         unsafe {
-            memory.switch_to(|_| rows.write(stream, now))?;
+            memory.switch_to(|_| rows.write(stream, now, indexing))?;
             memory.reset();
         }
         rest = later;
@@ -167,7 +175,7 @@ impl Rows {
     }
 
     /// Writes rows and their index entries, in the current memory.
-    unsafe fn write(&mut self, stream: &Stream, events: &[&Event]) -> Result<()> {
+    unsafe fn write(&mut self, stream: &Stream, events: &[&Event], indexing: Indexing) -> Result<()> {
         unsafe {
             while self.slots.len() < events.len() {
                 let slot = PgMemoryContexts::CurTransactionContext.switch_to(|_| {
@@ -185,6 +193,7 @@ impl Rows {
             try_pg(|| heap_multi_insert(relation, slots.as_mut_ptr(), slots.len() as i32, command, 0, bulk))?;
             match self.executor {
                 Some((indexes, estate)) => try_pg(|| slots.iter().for_each(|slot| index(indexes, *slot, estate)))?,
+                None if indexing == Indexing::Later => {}
                 None => {
                     rows.iter_mut().zip(&*slots).for_each(|(row, slot)| row.tid = (**slot).tts_tid);
                     indexes::insert(relation, stream, &mut rows)?;

@@ -371,7 +371,7 @@ pub unsafe fn coordinates(
     transaction::with(|t| {
         t.wrote(stream.table, lane, held.seq);
         t.gave_ids |= given_id.is_some();
-        t.hold(stream.table, HeldLane { seq, chain, ..held });
+        t.hold(stream.table, HeldLane { seq, hlc: stamp.hlc, chain, ..held });
     });
     Ok(Coordinates { lane, seq, hlc: stamp.hlc, xact, epoch: stamp.epoch, id, salt, chain })
 }

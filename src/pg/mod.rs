@@ -19,7 +19,7 @@
 //! | `kept_plans` | plans that stay good while their tables grow |
 //! | `yielding` | waits for locks that make no other session the victim of a deadlock |
 //! | `memcheck` | tells valgrind of writes by other processes |
-//! | `activity` | the state of this process and of the server |
+//! | `activity`, `progress` | the state of this process and of the server; the progress of long work |
 //! | `time_zone` | the session's zone, and the server's time zone database |
 //! | `standby` | what a standby has received; replication slots |
 //! | `spinlock` | a lock for values in shared memory |
@@ -47,6 +47,7 @@ pub mod memcheck;
 pub mod parser;
 pub mod partition;
 pub mod planner;
+pub mod progress;
 pub mod random;
 pub mod relation;
 pub mod rewrite;

@@ -4,12 +4,10 @@ use crate::catalog;
 use crate::error::Result;
 use crate::log::projections::StreamArrival;
 use crate::pg::relation;
-use crate::state::deferred::DeferredWork;
-use crate::state::{shared, transaction};
+use crate::state::transaction;
 use crate::tracking::declare::concerned_tables::Concerned;
 
-/// Makes all sessions reload the definitions of streams, and the declarations of their tables. Lets the worker create
-/// the tables of new streams.
+/// Makes all sessions reload the definitions of streams, and the declarations of their tables.
 pub fn invalidate(new: &StreamArrival) -> Result<()> {
     let concerned = Concerned::read(new.stream.table, &new.lanes)?;
     transaction::with(|t| t.peers_changed |= concerned.has_scopes);
@@ -18,6 +16,5 @@ pub fn invalidate(new: &StreamArrival) -> Result<()> {
         let tables = streams.chain(catalog::tracked_tables()?).filter(|(_, name)| concerned.has_stream(name));
         tables.for_each(|(table, _)| relation::invalidate(table));
     }
-    transaction::defer_work(shared::database()?, DeferredWork::MissingTables);
     Ok(())
 }

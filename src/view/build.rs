@@ -8,6 +8,7 @@ use crate::catalog::{self, LeftOut};
 use crate::error::{Result, internal};
 use crate::log::heads;
 use crate::log::reverts::Reverts;
+use crate::pg::progress::Progress;
 use crate::pg::scan::{self, EventScan, Stored, Visibility};
 use crate::pg::spi::Mode;
 use crate::state::stream::Stream;
@@ -17,7 +18,6 @@ use crate::view::fold::{Counted, Origin, Source, encoded};
 use crate::view::maintain::in_turn;
 use crate::view::merge::{self, FoldedKey, KeyEvents};
 use crate::view::notes::Notes;
-use crate::view::progress::Progress;
 use crate::view::table::ViewTable;
 use crate::view::write::{NewRow, write};
 use crate::view::{duplicate_ids, guard, reduction};
@@ -228,7 +228,7 @@ pub unsafe fn fold_all(
     let authors = clock.iter().map(|head| (head.site, head.lane.run())).collect::<BTreeSet<_>>();
     // If no id can have several dots and contexts do not matter, the events of a key need not be folded together.
     if view.record.reducer.is_none() && view.kept().is_none() && !view.shape.is_causal() && authors.len() <= 1 {
-        let folded = unsafe { fold_running(events, view, Progress::new(view, count)?)? };
+        let folded = unsafe { fold_running(events, view, progress_of(view, count))? };
         if let Some((built, besides)) = folded {
             part_done(&built)?;
             return Ok(besides);
@@ -260,7 +260,7 @@ pub unsafe fn each_part(
     let count = events.clock.iter().map(|head| head.seq).sum::<u64>();
     let rows = if view.view.has_several_rows() { count * ROWS_OF_EVENT } else { count };
     let parts = rows / EVENTS_MAX + 1;
-    let mut progress = Progress::new(view, count * parts)?;
+    let mut progress = progress_of(view, count * parts);
     // An id that several authors accepted counts as the event of its first dot.
     let authors = events.clock.iter().map(|head| (head.site, head.lane.run())).collect::<BTreeSet<_>>();
     let repeated = match authors.len() {
@@ -286,7 +286,7 @@ pub unsafe fn each_part(
                 // Read events with repeated ids too: they may be without a key, or unreadable.
                 let is_repeated = repeated.contains(&event.id);
                 add_where(&mut batch, view, event, |key| !is_repeated && part_of(key, parts) == part);
-                progress.tick()
+                progress.advance(1).map(ControlFlow::Continue)
             })?;
         }
         let reverts = Reverts::met(&batch);
@@ -356,7 +356,7 @@ unsafe fn fold_running(
                 (waiting, batch.effects) = (0, 0);
                 whole = batch.reverts.is_empty() && fold_appended(&mut batch);
             }
-            if whole { progress.tick() } else { Ok(ControlFlow::Break(())) }
+            if whole { progress.advance(1).map(ControlFlow::Continue) } else { Ok(ControlFlow::Break(())) }
         })?;
     }
     whole = whole && batch.reverts.is_empty() && fold_appended(&mut batch);
@@ -384,4 +384,10 @@ pub fn clock_up_to(stream: &Stream, clock: Option<Clock>) -> Result<Clock> {
         return Err(crate::log::causality::not_held(&dot)?.into());
     }
     Ok(clock)
+}
+
+fn progress_of(view: &ViewTable, total: u64) -> Progress<'_> {
+    Progress::new(move |done| {
+        Ok(format!("view {}: {done} of {total} events read", catalog::table_label(view.relation)?))
+    })
 }

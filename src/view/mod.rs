@@ -35,7 +35,6 @@
 //! | `check`, `key_index` | steps of the self-check; an index in memory for keys that the stream has none for |
 //! | `check_cursor`, `difference` | position and findings of a self-check, also of tracked tables |
 //! | `lock` | short exclusive locks |
-//! | `progress` | progress notices of long scans |
 //! | `declare` | SQL functions that create and drop views |
 //! | `query` | a query under this site's names, time zones and collation |
 //! | `shared` | this site's views for the shared definitions |
@@ -80,7 +79,6 @@ mod merge;
 mod notes;
 pub mod online_build;
 mod primary_key_table;
-mod progress;
 pub mod query;
 pub mod rebuild;
 mod reducer;

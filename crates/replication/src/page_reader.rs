@@ -13,7 +13,7 @@ use crate::{Coordinates, Snapshot, StoreError};
 use gundb_core::definitions::STREAM_DECLARED;
 use gundb_core::page::{LaneIndex, Merge, Placed, Row, Step};
 use gundb_core::stream_name::system_stream;
-use gundb_core::{Clock, Dot, Epoch, Event, LaneKey, Run, Seq, SiteId, Transaction, TransactionId};
+use gundb_core::{Clock, Dot, Epoch, Event, Hlc, LaneKey, Run, Seq, SiteId, Transaction, TransactionId};
 
 /// A lane's chunk is at least this fraction of a page, however many lanes there are.
 const CHUNKS_MAX: usize = 16;
@@ -72,6 +72,8 @@ struct PageReader<'a, S> {
     holes: PageHoles<'a, S>,
     /// Clocks of epochs that the filter has asked for.
     clocks: BTreeMap<Epoch, Clock>,
+    /// The greatest stamps of the transactions over several streams, so that only their first lane looks them up.
+    spans: BTreeMap<TransactionId, Hlc>,
 }
 
 /// A transaction that was taken off its lanes.
@@ -114,7 +116,16 @@ impl<'a, S: Snapshot> PageReader<'a, S> {
                 }
             }
         }
-        Ok(PageReader { snapshot, after, scope, bytes_max, cursors, holes, clocks: BTreeMap::new() })
+        Ok(PageReader {
+            snapshot,
+            after,
+            scope,
+            bytes_max,
+            cursors,
+            holes,
+            clocks: BTreeMap::new(),
+            spans: BTreeMap::new(),
+        })
     }
 
     fn page(mut self) -> Result<Page, S::Error> {
@@ -228,13 +239,14 @@ impl<'a, S: Snapshot> PageReader<'a, S> {
             cursor.unreadable = cursor.unreadable.or(unreadable.map(|event| event.dot));
             Fetched::all(events, is_large)
         };
-        let transactions = fetched.iter().map(|row| row.at.xact).collect();
-        let mut wide = BTreeSet::new();
-        for (xact, greatest) in self.snapshot.spans(lane.site, lane.lane.run(), &transactions)? {
-            merge.span(TransactionId { site: lane.site, run: lane.lane.run(), xact }, Some(greatest));
-            wide.insert(xact);
-        }
-        let row = |Coordinates { seq, hlc, xact, .. }| Row { seq, hlc, xact, wide: wide.contains(&xact), counts: true };
+        let id = |xact| TransactionId { site: lane.site, run: lane.lane.run(), xact };
+        let unknown = fetched.iter().map(|row| row.at.xact).filter(|xact| !self.spans.contains_key(&id(*xact)));
+        let found = self.snapshot.spans(lane.site, lane.lane.run(), &unknown.collect())?;
+        self.spans.extend(found.into_iter().map(|(xact, greatest)| (id(xact), greatest)));
+        let mut row = |Coordinates { seq, hlc, xact, .. }| {
+            let greatest = self.spans.get(&id(xact)).inspect(|greatest| merge.span(id(xact), Some(**greatest)));
+            Row { seq, hlc, xact, wide: greatest.is_some(), counts: true }
+        };
         let rows = fetched.iter().map(|fetched| row(fetched.at)).collect();
         // A stream that was dropped meanwhile returns no rows.
         cursor.fetched = fetched.last().map_or(cursor.last, |row| row.at.seq);

@@ -8,7 +8,7 @@
 
 use crate::catalog::argument::{hlcs, int8s, uuids};
 use crate::catalog::epochs::blocks::{blocks_around, damaged, packed_epochs};
-use crate::catalog::epochs::single_rows::{self, write_directly};
+use crate::catalog::epochs::single_rows;
 use crate::catalog::query::Query;
 use crate::catalog::{Feature, extension, hlc_arg, lookup};
 use crate::error::{Result, internal};
@@ -243,7 +243,7 @@ fn row_before(epoch: Epoch) -> Result<Option<EpochRow>> {
 pub fn insert_epochs(rows: &[EpochRow]) -> Result<()> {
     match rows {
         [] => return Ok(()),
-        [row] if write_directly(|table| table.insert(&row.epoch, &row.clock, row.since, row.base))? => return Ok(()),
+        [row] if single_rows::insert(&row.epoch, &row.clock, row.since, row.base)? => return Ok(()),
         _ => {}
     }
     let args = [
@@ -265,7 +265,7 @@ pub fn insert_epochs(rows: &[EpochRow]) -> Result<()> {
 /// Deletes one of the run's last epochs, if it did not begin before `since`. The caller has the lock on epochs, and a
 /// snapshot taken after it.
 pub fn delete_epoch(epoch: Epoch, since: Hlc) -> Result<()> {
-    if write_directly(|table| table.delete(&epoch, since))? {
+    if single_rows::delete(&epoch, since)? {
         return Ok(());
     }
     let (Epoch { site, run, number }, since) = (epoch, hlc_arg(since)?);

@@ -190,7 +190,7 @@ pub fn create_stream_table(name: &str, place: &QualifiedName, kind: StreamKind) 
 }
 
 /// Returns whether the server was built with lz4.
-fn has_lz4() -> bool {
+pub(in crate::catalog) fn has_lz4() -> bool {
     let (name, value) = (c"default_toast_compression".as_ptr(), c"lz4".as_ptr());
     let (context, source) = (pg_sys::GucContext::PGC_USERSET, pg_sys::GucSource::PGC_S_TEST);
     let action = pg_sys::GucAction::GUC_ACTION_SET;

@@ -361,6 +361,7 @@ pub fn declared_without_table() -> Result<Vec<Declared>> {
     if system_table()?.is_none() {
         return Ok(Vec::new());
     }
+    let here = catalog::current_streams()?;
     as_owner(|| {
         spi::connect(|spi| {
             let rows = spi.run(
@@ -379,7 +380,6 @@ pub fn declared_without_table() -> Result<Vec<Declared>> {
                    LEFT JOIN gundb.adoption a ON a.name = d.key
                   WHERE d.key IS NOT NULL
                     AND ({is_trusted} OR {is_scope})
-                    AND NOT EXISTS (SELECT FROM gundb.stream_table t WHERE t.name = d.key)
                     AND NOT EXISTS (SELECT FROM gundb.left_stream l WHERE l.name = d.key)
                   ORDER BY d.key", is_scope = catalog::streams::scope_names::names_scope("d.key"), is_trusted = catalog::names_trusted("d.site")),
                 &[arg::uuid(system_stream().0.as_bytes()), arg::int8(RETRY_PAUSE_MAX.as_secs() as i64)],
@@ -388,7 +388,8 @@ pub fn declared_without_table() -> Result<Vec<Declared>> {
             )?;
             let declared =
                 |row: Row| Some(Declared { name: row.text(1)?, is_due: row.bool(2)?, is_scope: row.bool(3)? });
-            Ok(rows.iter().filter_map(declared).collect())
+            let lacks_table = |declared: &Declared| here.by_id(StreamId::of_name(&declared.name)).is_none();
+            Ok(rows.iter().filter_map(declared).filter(lacks_table).collect())
         })
     })
 }

@@ -2,7 +2,7 @@
 //!
 //! Unsafe: a lookup without a statement.
 
-use crate::catalog::argument::{chains, dots};
+use crate::catalog::argument::{chains, dots, int8s, uuids};
 use crate::catalog::query::Query;
 use crate::catalog::{Feature, lookup};
 use crate::error::Result;
@@ -41,6 +41,21 @@ pub fn put_proofs(blocks: &BTreeMap<(LaneKey, u64), Vec<u8>>) -> Result<()> {
     const UPSERT: &str = "INSERT INTO gundb.signature VALUES ($1, $2, $3, $4, $5)
                           ON CONFLICT (site, stream, lane, block) DO UPDATE SET proofs = $5";
     const DELETE: &str = "DELETE FROM gundb.signature WHERE (site, stream, lane, block) = ($1, $2, $3, $4)";
+    // A delivery has a block for each lane of each stream, and starting a statement takes longer than writing one.
+    if blocks.len() > 2 && blocks.values().all(|proofs| !proofs.is_empty()) {
+        let statement = "INSERT INTO gundb.signature SELECT unnest($1), unnest($2), unnest($3), unnest($4), unnest($5)
+                         ON CONFLICT (site, stream, lane, block) DO UPDATE SET proofs = excluded.proofs";
+        let arguments = || {
+            [
+                uuids(blocks.keys().map(|(lane, _)| lane.site.0.as_bytes())),
+                uuids(blocks.keys().map(|(lane, _)| lane.stream.0.as_bytes())),
+                int8s(blocks.keys().map(|(lane, _)| lane.lane.to_bits())),
+                int8s(blocks.keys().map(|(_, block)| *block)),
+                arg::array(pg_sys::BYTEAOID, blocks.values().map(|proofs| Some(datum::varlena(proofs)))),
+            ]
+        };
+        return Query::owner(Mode::Latest).run(statement, arguments);
+    }
     blocks.iter().try_for_each(|((lane, block), proofs)| {
         let [site, stream] = [&lane.site.0, &lane.stream.0].map(|id| arg::uuid(id.as_bytes()));
         let [lane, block] = [lane.lane.to_bits(), *block].map(|number| arg::int8(number as i64));

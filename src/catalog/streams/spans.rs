@@ -1,8 +1,9 @@
 //! Transactions over several streams: in `gundb.packed_span`, and those from before 0.5.0 in `gundb.span`.
 //!
-//! Unsafe: lookups without a statement.
+//! Unsafe: lookups and inserts without a statement.
 
 use crate::catalog::argument::{hlcs, int8s, uuids};
+use crate::catalog::direct::DirectTable;
 use crate::catalog::query::Query;
 use crate::catalog::{Feature, hlc_arg, lookup};
 use crate::error::Result;
@@ -49,12 +50,7 @@ pub fn record_spans(spans: &[Span]) -> Result<()> {
     match spans {
         [] => Ok(()),
         _ if !Feature::PackedSpans.is_installed() => spans.iter().try_for_each(record_unpacked),
-        // Each commit at this site comes here, and arrays would double its statement's time.
-        [one] => {
-            let streams = arg::of(pg_sys::BYTEAOID, one.packed_streams());
-            let args = [arg::site(one.site), hlc_arg(one.xact)?, hlc_arg(one.greatest)?, streams];
-            Query::owner(Mode::Latest).run("INSERT INTO gundb.packed_span VALUES ($1, $2, $3, $4)", &args)
-        }
+        _ if record_directly(spans)? => Ok(()),
         _ => {
             let args = [
                 uuids(spans.iter().map(|span| span.site.0.as_bytes())),
@@ -65,6 +61,20 @@ pub fn record_spans(spans: &[Span]) -> Result<()> {
             Query::owner(Mode::Latest).run("INSERT INTO gundb.packed_span SELECT * FROM unnest($1, $2, $3, $4)", &args)
         }
     }
+}
+
+/// Returns false if a statement is needed. Each commit over several streams comes here.
+fn record_directly(spans: &[Span]) -> Result<bool> {
+    let stamp = |hlc: Hlc| Datum::from(to_stored(hlc.to_bits()));
+    // SAFETY: the columns of the table, and the key of its index.
+    DirectTable::<4, 1>::with("packed_span", ["packed_span_xact"], |table| unsafe {
+        let insert = |span: &Span| {
+            let (site, xact) = (datum::fixed(span.site.0.as_bytes()), stamp(span.xact));
+            Ok(([xact], table.insert([Some(site), Some(xact), Some(stamp(span.greatest)), span.packed_streams()])?))
+        };
+        table.enter(table.indexes[0], spans.iter().map(insert).collect::<Result<Vec<_>>>()?);
+        Ok(())
+    })
 }
 
 fn record_unpacked(Span { site, xact, greatest, streams }: &Span) -> Result<()> {

@@ -83,6 +83,11 @@ pub fn index_history(stream_table: Oid) -> Result<()> {
     Query::owner(Mode::Write).run_once(&statement)
 }
 
+/// Fills an index of a history from its table.
+pub fn build_index_again(index: Oid) -> Result<()> {
+    Query::owner(Mode::Write).run_once(&format!("REINDEX INDEX {}", table_label(index)?))
+}
+
 /// Gives a stream's table to the owner of a tracked table, and moves it among the histories.
 pub fn adopt_history(stream_table: Oid, table: Oid) -> Result<()> {
     ensure_tracked_schema()?;

@@ -5,6 +5,7 @@
 use crate::catalog::{self, PartId, RowEvent};
 use crate::error::{Error, Result, state};
 use crate::log::direct;
+use crate::log::rows::Indexing;
 use crate::settings;
 use crate::state::appending::appending;
 use crate::state::deferred::DeferredWork;
@@ -26,6 +27,7 @@ pub struct Appender {
     relation: pg_sys::Relation,
     /// True if no statement is needed.
     is_direct: bool,
+    indexing: Indexing,
     /// The meta of the events as it was given, and as canonical JSON.
     context: Option<String>,
     meta: String,
@@ -54,6 +56,7 @@ impl Appender {
                 part: tracked.id(),
                 relation,
                 is_direct,
+                indexing: Indexing::AtOnce,
                 context,
                 meta,
                 waiting: Vec::new(),
@@ -61,6 +64,21 @@ impl Appender {
                 memory,
             })
         }
+    }
+
+    /// Leaves the events that follow out of the indexes, if the stream is empty and no other transaction can see it.
+    /// Returns the indexes that the caller must then build again, before anything reads the stream.
+    pub fn index_later(&mut self) -> Vec<pg_sys::Oid> {
+        // SAFETY: the relation is open.
+        let is_new = unsafe {
+            (*self.relation).rd_createSubid != 0
+                && pg_sys::RelationGetNumberOfBlocksInFork(self.relation, pg_sys::ForkNumber::MAIN_FORKNUM) == 0
+        };
+        if !is_new || !self.is_direct || !self.stream.views.is_empty() {
+            return Vec::new();
+        }
+        self.indexing = Indexing::Later;
+        self.stream.own_indexes.clone()
     }
 
     /// Sets the meta of the events that follow: a JSON object, or None.
@@ -153,7 +171,7 @@ impl Appender {
         let Appender { stream, relation, meta, memory, .. } = self;
         let append = || match self.is_direct {
             // SAFETY: the relation is open.
-            true => unsafe { direct::append(*relation, stream, events, meta) },
+            true => unsafe { direct::append(*relation, stream, events, meta, self.indexing) },
             false => appending(stream.table, || catalog::append_row_events(&stream.label, &events, meta)),
         };
         // SAFETY: the result needs no memory of the context.

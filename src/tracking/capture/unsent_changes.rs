@@ -39,6 +39,8 @@ pub fn before_write(tracked: &Tracked) -> Result<()> {
 
 /// Returns true if other sites have the table, and the filters of all links keep this site's changes from them. The
 /// hub has its own changes already.
+// benches/instructions.sh finds this function by its name.
+#[inline(never)]
 fn is_cut_off(tracked: &Tracked) -> Result<bool> {
     Ok(tracked.declarations.scoping.is_none()
         && !tracked.declarations.layouts_of_others(tracked.declarations.origin)?.is_empty()

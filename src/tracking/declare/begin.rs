@@ -7,9 +7,10 @@
 //!
 //! Unsafe: snapshots, pages of a table.
 
-use crate::catalog::RowEvent;
+use crate::catalog::{self, RowEvent};
 use crate::error::Result;
 use crate::pg::boundary::{check_interrupts, try_pg};
+use crate::pg::progress::Progress;
 use crate::pg::{partition, spi};
 use crate::state::partitions::Tid;
 use crate::state::transaction;
@@ -21,6 +22,7 @@ use crate::tracking::table::row_text::{Before, Content};
 use crate::tracking::table::row_versions::Versions;
 use gundb_core::tracked::{INSERTED, row_id};
 use pgrx::pg_sys;
+use std::cell::OnceCell;
 
 /// A snapshot that stays valid until the value drops.
 pub struct Snapshot(pg_sys::Snapshot);
@@ -47,24 +49,42 @@ impl Drop for Snapshot {
     }
 }
 
+/// Pages of a table from which on building its history's indexes afterwards pays. Tests take this way with less.
+const INDEXED_LATER_PAGES: u64 = if cfg!(debug_assertions) { 2 } else { 128 };
+
 /// Appends an event for each row that a snapshot shows. The stream must be empty.
+///
+/// These events have random ids, so each checkpoint would make PostgreSQL log much of that index again. The streams
+/// of scopes have to bear that, since they have the rows of other tables too.
 ///
 /// # Safety
 /// `relation` is the table that `tracked` describes, open.
 pub unsafe fn write_rows(relation: pg_sys::Relation, tracked: &Tracked, snapshot: &Snapshot) -> Result<()> {
-    spi::as_table_owner(tracked.table, || {
+    let is_large = !tracked.is_divided() && catalog::pages_of(tracked.table)?.total >= INDEXED_LATER_PAGES;
+    let total = OnceCell::new();
+    let mut progress = Progress::new(|done| {
+        let total = match total.get() {
+            Some(total) => total,
+            None => catalog::count_roughly(tracked.table).map(|rows| total.get_or_init(|| rows))?,
+        };
+        Ok(format!("table {}: {done} of about {} rows read", catalog::quoted_table(tracked.table)?, done.max(*total)))
+    });
+    let unbuilt = spi::as_table_owner(tracked.table, || {
         let (mut content, mut appenders) = (Content::of(tracked), Appenders::new());
+        let unbuilt = if is_large { appenders.of(tracked)?.index_later() } else { Vec::new() };
         let stream = gundb_core::StreamId::of_name(&tracked.stream);
         // SAFETY: the caller's promise.
         unsafe {
             each(relation, snapshot.get(), |row| {
                 let (key, data) = (content.key(row)?, content.data(Before::Nothing, row)?.unwrap_or_default());
                 let id = Some(row_id(stream, &data));
+                progress.advance(1)?;
                 appenders.of_row(tracked, row)?.push(RowEvent { id, ..RowEvent::new(INSERTED, key, data) })
             })?;
         }
-        appenders.flush()
-    })
+        appenders.flush().map(|()| unbuilt)
+    })?;
+    unbuilt.into_iter().try_for_each(catalog::build_index_again)
 }
 
 /// Appends events for what has changed between two snapshots, or from one until now. In the latter case nobody else may

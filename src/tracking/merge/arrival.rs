@@ -11,7 +11,8 @@ use crate::state::stream::Stream;
 use crate::tracking::declare::blank_copies;
 use crate::tracking::merge::batch::{self, Batch, ROWS_AT_ONCE};
 use crate::tracking::merge::informed::Informed;
-use crate::tracking::merge::job::Job;
+use crate::tracking::merge::job::{Gathering, Job};
+use crate::tracking::merge::new_event::NewEvent;
 use crate::tracking::merge::queue::Queue;
 use crate::tracking::merge::row::{Arrived, Lack};
 use crate::tracking::merge::{delayed, own_values, slips};
@@ -85,18 +86,26 @@ pub unsafe fn bring_in(
     if !catalog::Feature::SharedTables.is_installed() {
         return Ok(());
     }
-    let each_key = |found: &mut dyn FnMut(String, RowDelay, &Stored) -> Result<()>| {
+    let events = events.map(|all| Vec::from_iter(all.iter().copied().filter(|one| one.dot.stream == stream.id)));
+    let each_key = |found: &mut dyn FnMut(String, RowDelay, NewEvent) -> Result<()>| {
+        let mut pass = |key: Option<&str>, kind: &str, event: NewEvent| {
+            let Some(key) = key.filter(|key| kind != CARRIED && key.starts_with(&share.prefix)) else { return Ok(()) };
+            let mark = event.mark();
+            found(key.to_owned(), RowDelay::new(mark.hlc, mark.dot(stream.id)), event)
+        };
+        if let Some(events) = &events {
+            return events.iter().try_for_each(|one| pass(one.key.as_deref(), &one.kind, NewEvent::InMemory(one)));
+        }
         share.spans.iter().try_for_each(|&(site, lane, after, last)| {
             let which = EventScan::Lane { index: stream.primary_key, site, lane, after };
             // SAFETY: the caller's promise.
             unsafe {
                 scan::walk(relation, which, Visibility::Latest, |event| {
-                    let delayed = RowDelay::new(event.mark.hlc, event.mark.dot(stream.id));
-                    event
-                        .key
-                        .filter(|key| event.kind != CARRIED && key.starts_with(&share.prefix))
-                        .map_or(Ok(()), |key| found(key.to_owned(), delayed, event))
-                        .map(if event.mark.seq < last { ControlFlow::Continue } else { ControlFlow::Break })
+                    pass(event.key, event.kind, NewEvent::Stored(event)).map(if event.mark.seq < last {
+                        ControlFlow::Continue
+                    } else {
+                        ControlFlow::Break
+                    })
                 })
             }
         })
@@ -120,20 +129,31 @@ pub unsafe fn bring_in(
     if blank_copies::awaited_site(&tracked)?.is_some() {
         return Ok(());
     }
-    // SAFETY: the caller's promise.
-    let since = unsafe {
-        let mut scan = Scan::begin(relation, stream.primary_key, Visibility::Latest)?;
-        lanes.iter().filter_map(|(site, lane, after)| Some(scan.event(site, *lane, after + 1)?.hlc)).min()
+    let since = match &events {
+        Some(events) => events.iter().map(|event| event.hlc).min(),
+        // SAFETY: the caller's promise.
+        None => unsafe {
+            let mut scan = Scan::begin(relation, stream.primary_key, Visibility::Latest)?;
+            lanes.iter().filter_map(|(site, lane, after)| Some(scan.event(site, *lane, after + 1)?.hlc)).min()
+        },
     };
     let after = lanes.iter().map(|&(site, lane, after)| ((site, lane), after)).collect();
     with_histories(&tracked, Visibility::Latest, |histories| {
-        let arrived =
-            Arrived { after, since: since.unwrap_or(Hlc::MIN), informed: Informed::collect(histories, lanes, events)? };
+        let arrived = Arrived {
+            after,
+            since: since.unwrap_or(Hlc::MIN),
+            informed: Informed::collect(histories, lanes, events.as_deref())?,
+        };
         let mut batch = Batch::new(histories).queueing(queue)?;
+        let mut gathering = Gathering::default();
         each_key(&mut |key, delayed, event| {
-            let values = arrived.informed.as_ref().and_then(|informed| informed.values(histories, event));
-            batch.add(Job { delayed: Some(delayed), values, ..Job::new(key, Lack::Events(&arrived)) })
+            let job = Job { delayed: Some(delayed), ..Job::new(key, Lack::Events(&arrived)) };
+            match arrived.informed.as_ref().and_then(|informed| informed.of(histories, &job.key, event)) {
+                Some((count, change)) => gathering.add(job, change, count).map_or(Ok(()), |job| batch.add(job)),
+                None => batch.add(job),
+            }
         })?;
+        gathering.rest().try_for_each(|job| batch.add(job))?;
         batch.finish()?;
         slips::note(histories, lanes)
     })

@@ -6,6 +6,7 @@ use crate::catalog::{self, RowDelay};
 use crate::error::{Result, internal, state};
 use crate::pg::advisory;
 use crate::pg::attempt::{AttemptError, LockTimeout, attempt};
+use crate::pg::progress::Progress;
 use crate::pg::scan::Visibility;
 use crate::state::deferred::DeferredWork;
 use crate::state::{shared, transaction};
@@ -191,12 +192,27 @@ pub struct Batch<'a> {
     apart: BTreeMap<SiteId, AttemptError>,
     /// Keys of rows with values that this site has made up; None if they are listed as delayed instead.
     made_up: Option<Vec<String>>,
+    progress: Progress<'a>,
 }
 
 impl<'a> Batch<'a> {
     pub fn new(histories: &'a Histories<'a>) -> Batch<'a> {
         let (jobs, waiting, done, blocked, delayed, contested, apart) = Default::default();
-        Batch { histories, queue: None, jobs, waiting, done, blocked, delayed, contested, apart, made_up: None }
+        let label = || catalog::quoted_table(histories.tracked.table);
+        let progress = Progress::new(move |done| Ok(format!("table {}: {done} rows written", label()?)));
+        Batch {
+            histories,
+            queue: None,
+            jobs,
+            waiting,
+            done,
+            blocked,
+            delayed,
+            contested,
+            apart,
+            made_up: None,
+            progress,
+        }
     }
 
     /// Returns a batch that may append events, since none are being stored meanwhile.
@@ -295,6 +311,7 @@ impl<'a> Batch<'a> {
                 (self.histories.tracked.shown(&job.key).parse::<i64>().ok(), job.key.clone())
             });
         }
+        self.progress.advance(jobs.len() as u64)?;
         // After a refusal each half is tried by itself, so that one refused row costs the others few attempts.
         let mut groups = vec![jobs];
         while let Some(mut jobs) = groups.pop() {
@@ -325,7 +342,7 @@ impl<'a> Batch<'a> {
         self.writing(|writer| {
             let write = |job: &Job| {
                 let write = |writer: &mut Writer| {
-                    row::write(writer, self.histories, &job.key, job.lack(), job.values.as_deref())
+                    row::write(writer, self.histories, &job.key, job.lack(), job.informed.as_deref())
                 };
                 self.while_busy(writer, &job.key, write, |outcome| matches!(outcome, RowResult::Busy))
             };

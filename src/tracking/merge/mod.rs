@@ -6,8 +6,8 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `arrival` | events that have just arrived |
-//! | `informed` | arriving updates whose rows' histories need not be read |
+//! | `arrival`, `new_event` | events that have just arrived |
+//! | `informed` | arriving changes whose rows' histories need not be read |
 //! | `slips` | events of devices that the table ignores |
 //! | `queue` | waits for locked rows and tables |
 //! | `delayed` | further attempts at delayed rows |
@@ -30,6 +30,7 @@ mod informed;
 mod input;
 mod job;
 mod made_up;
+mod new_event;
 mod numbers;
 mod own_values;
 mod queue;

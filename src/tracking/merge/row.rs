@@ -10,7 +10,7 @@ use crate::tracking::partitions::placement::Placement;
 use crate::tracking::past::histories::{Histories, History, RawChange};
 use crate::tracking::table::row_text::{Row, is_same};
 use gundb_core::fold::EventPosition;
-use gundb_core::tracked::{Action, CARRIED, Change, Patch, merge_crdts, number};
+use gundb_core::tracked::{Action, CARRIED, Change, Patch, informed_patches, merge_crdts, number, patches_of_insert};
 use gundb_core::{Clock, Dot, StreamId};
 use gundb_core::{Hlc, Json, Lane, SiteId};
 use std::collections::BTreeMap;
@@ -95,13 +95,13 @@ pub enum RowResult {
     Blocked(Vec<Holder>),
 }
 
-/// Writes the row of a key. `values` are those of its one new event, if that is [informed](super::informed).
+/// Writes the row of a key. `informed` are all its new changes, if they are [informed](super::informed).
 pub fn write(
     writer: &mut Writer,
     histories: &Histories,
     key: &str,
     lack: Lack,
-    values: Option<&[(String, Json)]>,
+    informed: Option<&[Change]>,
 ) -> Result<RowResult> {
     let key_row = writer.key_row(key)?;
     if !matches!(writer.placement, Placement::In(_)) {
@@ -113,22 +113,15 @@ pub fn write(
         Found::Foreign => return without_row(histories, key, Some(RowResult::Taken)),
         Found::Nothing | Found::Row => {}
     }
-    let is_informed = |arrived: &Arrived| {
-        arrived.informed.as_ref().zip(writer.old_writer()).is_some_and(|(informed, by)| informed.knows_version(by))
-    };
-    let Wanted { row, is_long, apart, is_contested, is_made_up } = match (lack, values) {
-        (Lack::Events(arrived), Some(values)) if is_informed(arrived) => {
-            let row = with_values(writer, &key_row, values)?;
-            if cfg!(debug_assertions) {
-                let folded = wanted(writer, histories, key, &key_row, lack)?.row;
-                // SAFETY: rows of the table.
-                let is_equal =
-                    |other: Row| writer.tracked.columns.iter().all(|column| unsafe { is_same(column, &other, &row) });
-                assert!(folded.is_some_and(is_equal), "an informed update differs from the history of row {key}");
-            }
-            Wanted { row: Some(row), is_long: false, apart: None, is_contested: false, is_made_up: false }
+    let from_memory = informed.map(|changes| of_informed(writer, histories, &key_row, lack, changes)).transpose()?;
+    let Wanted { row, is_long, apart, is_contested, is_made_up } = match from_memory.flatten() {
+        Some(informed) if cfg!(debug_assertions) => {
+            let folded = wanted(writer, histories, key, &key_row, lack)?;
+            assert!(is_alike(writer, &informed, &folded), "informed changes differ from the history of row {key}");
+            informed
         }
-        _ => wanted(writer, histories, key, &key_row, lack)?,
+        Some(informed) => informed,
+        None => wanted(writer, histories, key, &key_row, lack)?,
     };
     let written = RowResult::Written { is_long, apart, is_contested, is_made_up };
     if matches!(lack, Lack::Columns(_)) && (row.is_none() || found == Found::Nothing) {
@@ -280,27 +273,56 @@ fn of_history(
     })
 }
 
-/// Returns the row that the writer has found, with the values of these properties.
-fn with_values(writer: &mut Writer, key_row: &Row, values: &[(String, Json)]) -> Result<Row> {
-    let (tracked, mut row) = (writer.tracked, writer.old.as_ref().unwrap_or(key_row).clone());
-    for (property, json) in
-        values.iter().filter(|(it, _)| tracked.scoping().is_none_or(|scoping| scoping.column != *it))
-    {
-        let at = tracked.columns.iter().position(|column| column.property == *property);
-        if let Some(at) = at.filter(|at| !tracked.key.contains(at)) {
-            row.set(tracked.columns[at].place, writer.input.value(at, json)?);
+/// Like [`wanted`], from the informed changes alone. None if they are not enough.
+fn of_informed(
+    writer: &mut Writer,
+    histories: &Histories,
+    key_row: &Row,
+    lack: Lack,
+    changes: &[Change],
+) -> Result<Option<Wanted>> {
+    let Lack::Events(Arrived { informed: Some(informed), .. }) = lack else { return Ok(None) };
+    let tracked = writer.tracked;
+    let Some(version) = writer.old_writer() else {
+        // No earlier life of the row lasts, so the new ones are all that counts.
+        let Some(Action::Insert(insert)) = changes.first().map(|first| &first.action) else { return Ok(None) };
+        let Some(patches) = patches_of_insert(insert, &tracked.first_values).filter(|_| changes.len() == 1) else {
+            return of_history(writer, histories, key_row, lack, changes.to_vec()).map(Some);
+        };
+        let mut varying = tracked.columns.iter().filter(|column| column.needs_event);
+        let is_made_up = varying.any(|column| !patches.contains_key(column.property.as_str()));
+        let row = Some(patched(writer, key_row, &patches)?);
+        return Ok(Some(Wanted { row, is_long: false, apart: None, is_contested: false, is_made_up }));
+    };
+    let is_folded = |column: &String| {
+        tracked.crdts.contains(column) || histories.dropped.iter().any(|dropped| dropped.property == *column)
+    };
+    let patches = informed_patches(changes, &tracked.ever_summed, is_folded);
+    let Some(patches) = patches.filter(|_| informed.knows_version(version)) else { return Ok(None) };
+    let row = Some(patched(writer, key_row, &patches)?);
+    Ok(Some(Wanted { row, is_long: false, apart: None, is_contested: false, is_made_up: false }))
+}
+
+/// Returns true if two results write the same row. Defaults may differ from one call to the next.
+fn is_alike(writer: &Writer, one: &Wanted, other: &Wanted) -> bool {
+    let mut columns = writer.tracked.columns.iter().filter(|column| !(one.is_made_up && column.needs_event));
+    one.is_made_up == other.is_made_up
+        && match (&one.row, &other.row) {
+            // SAFETY: rows of the table.
+            (Some(one), Some(other)) => columns.all(|column| unsafe { is_same(column, one, other) }),
+            (one, other) => one.is_none() && other.is_none(),
         }
-    }
-    Ok(row)
 }
 
 /// Returns the row that the writer has found, or a new one with its defaults, with these changes.
 pub fn patched(writer: &mut Writer, key_row: &Row, patches: &Patches) -> Result<Row> {
     let tracked = writer.tracked;
     let mut row = writer.old.as_ref().unwrap_or(key_row).clone();
-    let mut lacks = if writer.old.is_some() { vec![false; row.nulls.len()] } else { row.nulls.clone() };
+    // Only a new row lacks values.
+    let mut lacks = if writer.old.is_some() { Vec::new() } else { row.nulls.clone() };
+    let mut give = |place: usize| lacks.get_mut(place).into_iter().for_each(|lacks| *lacks = false);
     // The row has the scope of its stream, whatever the events say.
-    let scope = tracked.scope_column().map(|column| column.place).inspect(|place| lacks[*place] = false);
+    let scope = tracked.scope_column().map(|column| column.place).inspect(|place| give(*place));
     for (at, column) in tracked.columns.iter().enumerate().filter(|(at, _)| !tracked.key.contains(at)) {
         let Some(patch) = patches.get(column.property.as_str()).filter(|_| Some(column.place) != scope) else {
             continue;
@@ -317,7 +339,7 @@ pub fn patched(writer: &mut Writer, key_row: &Row, patches: &Patches) -> Result<
             Patch::Reset => writer.default_at(column.place)?.or(row.value(column).filter(|_| column.is_not_null)),
         };
         row.set(column.place, value);
-        lacks[column.place] = false;
+        give(column.place);
     }
     for place in (0..lacks.len()).filter(|place| lacks[*place]) {
         row.set(place, writer.default_at(place)?);

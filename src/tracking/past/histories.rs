@@ -108,6 +108,11 @@ pub fn incomplete(stream: &str) -> Error {
 }
 
 impl Histories<'_> {
+    /// Returns the stream's open table.
+    pub fn relation(&self) -> pg_sys::Relation {
+        self.relation
+    }
+
     /// Returns true if events are missing for which no cut stands yet. The others then say nothing about the rows.
     pub fn is_incomplete(&self) -> Result<bool> {
         Ok(reading(self.at, || catalog::awaited_cut(self.stream.id))?.is_some())
@@ -239,13 +244,18 @@ impl Histories<'_> {
     pub fn are_contested<'c>(&self, earlier: Option<EventPosition>, changes: impl Iterator<Item = &'c Change>) -> bool {
         let mut marks = Vec::from_iter(earlier);
         for change in changes.filter(|change| change.carried.is_none()) {
-            if !change.is_plain() || self.tracked.is_counter_of_stranger(change) || self.may_be_loss(change) {
+            if self.is_contested_alone(change) {
                 return true;
             }
             marks.push(change.mark);
         }
         marks.sort();
         !marks.is_sorted_by(|a, b| self.contexts.follows(a, b))
+    }
+
+    /// Returns true if a change may have a conflict whatever its author had seen.
+    pub fn is_contested_alone(&self, change: &Change) -> bool {
+        !change.is_plain() || self.tracked.is_counter_of_stranger(change) || self.may_be_loss(change)
     }
 
     /// Returns true if a change may be a [loss](crate::tracking::conflicts::losses) although no other is

@@ -198,6 +198,8 @@ impl<'a> Content<'a> {
             return Ok(None);
         }
         let (mut printer, mut amounts) = (Printer::new(self.limit), Vec::new());
+        // Columns are in the order of jsonb. The amounts come last, which is right unless a name sorts after theirs.
+        let mut is_in_order = true;
         printer.begin_object().map_err(too_large)?;
         for (number, column) in
             tracked.columns.iter().enumerate().filter(|(_, c)| is_whole || groups.contains(&c.group))
@@ -207,6 +209,7 @@ impl<'a> Content<'a> {
                 amounts.push(format!("{}: {amount}", Json::String(column.property.clone())));
                 continue;
             }
+            is_in_order = (column.property.len(), column.property.as_str()) < (ADD.len(), ADD);
             printer.key(&column.property).map_err(too_large)?;
             match row.value(column) {
                 None => printer.null().map_err(too_large)?,
@@ -223,6 +226,10 @@ impl<'a> Content<'a> {
             .number(&format!("{{{}}}", amounts.join(", ")))
             .and_then(|()| printer.end_object())
             .map_err(too_large)?;
+        if is_in_order {
+            debug_assert!(gundb_core::json::is_canonical(printer.as_str(), UNLIMITED), "{}", printer.as_str());
+            return Ok(Some(printer.finish()));
+        }
         Ok(Some(canonical_text(printer.as_str(), UNLIMITED).map_err(|_| appender::too_large())?))
     }
 
@@ -253,6 +260,11 @@ impl<'a> Content<'a> {
         let column = &self.tracked.columns[number];
         if !column.is_sum || column.scale.is_none() {
             return Ok(None);
+        }
+        if let Before::Row(before) = before
+            && let Some((before, after)) = integer(column, before).zip(integer(column, row))
+        {
+            return Ok(Some(Decimal::from(i128::from(after) - i128::from(before))));
         }
         // SAFETY: the caller's promise.
         let mut value_in = |row: &Row| unsafe { self.parsed(number, row.value(column)) };
@@ -464,4 +476,15 @@ pub unsafe fn is_same(column: &Column, before: &Row, after: &Row) -> bool {
 
 fn too_large(_: TooLarge) -> Error {
     appender::too_large()
+}
+
+/// Returns the value of a column of integers, unless it is NULL.
+fn integer(column: &Column, row: &Row) -> Option<i64> {
+    let bits = row.value(column)?.value();
+    match column.kind {
+        pg_sys::INT2OID => Some((bits as i16).into()),
+        pg_sys::INT4OID => Some((bits as i32).into()),
+        pg_sys::INT8OID => Some(bits as i64),
+        _ => None,
+    }
 }

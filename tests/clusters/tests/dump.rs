@@ -354,9 +354,13 @@ async fn run_that_begins_during_a_restore_has_seen_all_restored_events() {
     original.run("SELECT gundb.create_stream(name) FROM unnest('{first, last}'::text[]) name").await;
     original.run("INSERT INTO last (type) VALUES ('Old')").await;
     // psql's commands at both ends of a dump come in a pair.
-    let whole = crate::trust::dump(&cluster, "original").replace("\n\\restrict", "\n--").replace("\n\\unrestrict", "\n--");
+    let whole =
+        crate::trust::dump(&cluster, "original").replace("\n\\restrict", "\n--").replace("\n\\unrestrict", "\n--");
     let (most, rest) = whole.split_at(whole.find("-- Name: last zz_gundb_stamp").expect("a trigger"));
-    let early_ways = [("snapshot", "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT"), ("appends", "INSERT INTO first (type) VALUES ('Early')")];
+    let early_ways = [
+        ("snapshot", "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT"),
+        ("appends", "INSERT INTO first (type) VALUES ('Early')"),
+    ];
     for (name, early) in early_ways {
         empty(&cluster, name).await;
         crate::trust::restore(&cluster, name, most);

@@ -98,6 +98,11 @@ impl Object {
         self.0.binary_search_by(|(candidate, _)| key_order(candidate, key))
     }
 
+    /// The entries in order, without a copy.
+    pub fn into_entries(self) -> Vec<(String, Json)> {
+        self.0
+    }
+
     /// The entries in order.
     pub fn entries(&self) -> &[(String, Json)] {
         &self.0

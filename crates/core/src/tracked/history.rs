@@ -36,6 +36,50 @@ pub enum Patch<'a> {
     Reset,
 }
 
+/// Returns the patches of updates, in total order, whose author had seen all other changes of their row. None if the
+/// whole history is needed: for another change than an update, for a value of a column that is `summed` or `is_folded`,
+/// and for an amount of a column that is not summed.
+pub fn informed_patches<'a>(
+    updates: &'a [Change],
+    summed: &[String],
+    is_folded: impl Fn(&String) -> bool,
+) -> Option<BTreeMap<&'a str, Patch<'a>>> {
+    let mut patches = BTreeMap::new();
+    for update in updates {
+        let Action::Update(write) = &update.action else { return None };
+        for (column, value) in &write.values {
+            if summed.contains(column) || is_folded(column) {
+                return None;
+            }
+            patches.insert(column.as_str(), Patch::Set(Cow::Borrowed(value)));
+        }
+        for (column, amount) in &write.amounts {
+            if !summed.contains(column) || is_folded(column) {
+                return None;
+            }
+            let sum = match patches.get(column.as_str()) {
+                Some(Patch::Add(earlier)) => earlier.plus(amount),
+                _ => amount.clone(),
+            };
+            patches.insert(column.as_str(), Patch::Add(sum));
+        }
+    }
+    Some(patches)
+}
+
+/// Returns the patches of an insert that is the only life of its row. None if it writes a column twice.
+pub fn patches_of_insert<'a>(insert: &'a Write, first: &'a FirstValues) -> Option<BTreeMap<&'a str, Patch<'a>>> {
+    let set = |(column, value): (&'a String, &'a Json)| (column.as_str(), Patch::Set(Cow::Borrowed(value)));
+    let mut patches = BTreeMap::from_iter(insert.values.iter().map(|(column, value)| set((column, value))));
+    for (column, amount) in &insert.amounts {
+        patches.insert(column, Patch::Add(amount.clone())).is_none().then_some(())?;
+    }
+    for (column, patch) in first.iter().map(set) {
+        patches.entry(column).or_insert(patch);
+    }
+    Some(patches)
+}
+
 impl<'c, C: Causality> History<'c, C> {
     /// Orders the changes of a key. `crdts` are the columns whose values merge.
     pub fn new(mut changes: Vec<Change>, crdts: &'c [String], causality: &'c C) -> Self {

@@ -3,7 +3,10 @@
 use std::collections::BTreeMap;
 
 use gundb_core::fold::EventPosition;
-use gundb_core::tracked::{ADD, Concession, DELETED, INSERTED, Patch, SEEN, Settlement, UPDATED, merge_crdts};
+use gundb_core::tracked::{
+    ADD, Concession, DELETED, INSERTED, Patch, SEEN, Settlement, UPDATED, informed_patches, merge_crdts,
+    patches_of_insert,
+};
 use gundb_core::{Clock, StreamId};
 use serde_json::{Value, json};
 
@@ -162,6 +165,30 @@ fn recent_patches_need_no_earlier_updates_or_inserted_values() {
         }
     });
     assert!(answers > *seeds(400).end(), "only {answers} deliveries did without the whole history");
+}
+
+#[test]
+fn informed_changes_need_no_history() {
+    let mut answers = [0, 0];
+    for seed in seeds(800) {
+        let mut chance = Chance(seed);
+        let mut network = random_network(&mut chance);
+        network.meet();
+        let (before, old, site) = (specification::row(&network.events), network.events.len(), chance.below(SITES));
+        for _ in 0..before.as_ref().map_or(1, |_| 1 + chance.below(3)) {
+            network.write(site, if before.is_some() { UPDATED } else { INSERTED }, random_data(&mut chance));
+        }
+        let (new, first) = (network.history_of(&network.events[old..]), BTreeMap::new());
+        let patches = match &before {
+            Some(_) => informed_patches(new.changes(), &[SUM.to_owned()], |column| column == TAGS),
+            None => patches_of_insert(new.changes()[0].write().unwrap(), &first),
+        };
+        let Some(patches) = patches else { continue };
+        answers[usize::from(before.is_some())] += 1;
+        let row = patched(before.unwrap_or_default(), patches);
+        assert_eq!(Some(row), specification::row(&network.events), "seed {seed}");
+    }
+    assert!(answers.iter().all(|count| *count > 10), "only {answers:?} inserts and updates did without the history");
 }
 
 #[test]
