@@ -15,12 +15,12 @@ COMMENT ON FUNCTION gundb.track_schema(text, text[], boolean, boolean, boolean, 
     'the worker joins. Returns a row for each table. result: tracked, joined, already, local, waits or refused; why: '
     'the reason, and warnings; fix: SQL that removes the reason, if there is any. skip: names of tables that stay '
     'local, with * as a wildcard, besides those of gundb.why_local; NULL keeps this site''s list, or takes that of the '
-    'first site. dry_run: changes nothing, and reads no rows. strict: fails, and tracks nothing, if any table is '
-    'refused. begins: true makes this site the one that begins tables, false never does. theirs: as for '
-    'gundb.track_table_with. tables: only these, even if they are skipped or local. options: by table, or under * for '
-    'each, as in {"product": {"sum": ["on_hand"]}}; also exclude, stream, sequence, clash, keys, sites, sequences, '
-    'series, range, quiet, tied, home, home_columns, references, unique, check, history, scope, group, parent and by. '
-    'An option that a call omits stays.';
+    'first site. dry_run: changes nothing, and tells the size of large histories from a sample of rows. strict: fails, '
+    'and tracks nothing, if any table is refused. begins: true makes this site the one that begins tables, false never '
+    'does. theirs: as for gundb.track_table_with. tables: only these, even if they are skipped or local. options: by '
+    'table, or under * for each, as in {"product": {"sum": ["on_hand"]}}; also exclude, stream, sequence, clash, keys, '
+    'sites, sequences, series, range, quiet, tied, home, home_columns, references, unique, check, history, scope, '
+    'group, parent and by. An option that a call omits stays.';
 
 CREATE FUNCTION gundb.why_local("table" text, columns text[] DEFAULT '{}') RETURNS text
     LANGUAGE sql IMMUTABLE PARALLEL SAFE

@@ -14,6 +14,7 @@ COMMENT ON COLUMN gundb.stream.oldest_unsent IS 'Age of the oldest of those.';
 
 -- include 480-scopes.sql grant_scope
 
+-- replace 420-tracked-schemas.sql track_schema
 -- replace 460-orphans.sql table_foreign_keys
 -- include 460-orphans.sql is_orphan
 -- include 460-orphans.sql orphan_query

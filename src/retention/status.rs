@@ -28,8 +28,8 @@ sql_function! {
         let members = settings.closed_streams().next().map(|_| members::read(&log)).transpose()?;
         for (name, blocker) in BTreeMap::from_iter(names.map(|name| (name, None)).chain(blockers(&log, &settings)?)) {
             let closing = members.as_ref().and_then(|members| settings.closing(members, &name));
-            let (table, setting) = (log.table(StreamId::of_name(&name)), settings.of(&name));
-            if sees_all || table.map_or(Ok(false), |table| catalog::has_privilege(table.table, "SELECT"))? {
+            let setting = settings.of(&name);
+            if sees_all || may_read(&log, &name)? {
                 let member = member_name(blocker.as_ref())?.map(|(_, name)| name).unwrap_or_default();
                 rows.push(&[
                     Some(ret::text(&name)),
@@ -45,6 +45,13 @@ sql_function! {
         }
         Ok(rows.done())
     }
+}
+
+/// Returns true if the user may read a stream, or the history of a table of a group.
+fn may_read(log: &DatabaseLog, name: &str) -> Result<bool> {
+    let streams = if retention::is_group(name) { catalog::scoped_in(name)? } else { vec![name.to_owned()] };
+    let mut tables = streams.iter().filter_map(|stream| log.table(StreamId::of_name(stream)));
+    tables.try_fold(false, |may, table| Ok(may || catalog::has_privilege(table.table, "SELECT")?))
 }
 
 sql_function! {
@@ -131,7 +138,8 @@ fn gaps(log: &DatabaseLog, settings: &Settings) -> Result<Vec<(String, Hlc)>> {
     Ok(gaps.into_iter().map(|(id, before)| (names.get(&id).cloned().unwrap_or(id.0.to_string()), before)).collect())
 }
 
-fn open() -> Result<(DatabaseLog, Settings)> {
+/// Returns the log and its settings, or an error if one of their tables is locked.
+pub fn open() -> Result<(DatabaseLog, Settings)> {
     ensure_readable(&["definition", "definer", "own_run", "hole", "stream_window", "stream_cut", "view_kept"])?;
     let log = DatabaseLog::for_reading()?;
     Settings::read(&log).map(|settings| (log, settings))

@@ -5,7 +5,7 @@ import sys
 import time
 from pathlib import Path
 
-from load import bulk, lines, locks, orphans, rows, steps, tables, tpcb
+from load import bulk, large, lines, locks, orphans, rows, steps, tables, tpcb
 from load.bench import Bench, Scenario
 
 TESTS: dict[str, Scenario] = {
@@ -22,6 +22,8 @@ TESTS: dict[str, Scenario] = {
     "migration": tables.one_migration,
     "steps": steps.many_steps,
     "health": tables.health_aside,
+    "first": large.first_rows,
+    "large": large.tracked_and_joined,
 }
 BENCHMARKS: dict[str, Scenario] = {
     "tpcb": tpcb.beside_rivals,
@@ -30,6 +32,7 @@ BENCHMARKS: dict[str, Scenario] = {
     "catchup": bulk.catching_up,
     "appends": bulk.many_streams,
     "memory": bulk.memory,
+    "rest": tables.at_rest,
 }
 
 

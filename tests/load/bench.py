@@ -33,7 +33,7 @@ class Figure:
 
     def __str__(self) -> str:
         value = f"{self.value:,.0f}" if self.value >= 100 else f"{self.value:.3g}"
-        target = "".join(f"{sign} {n:,g}" for sign, n in (("≤", self.most), ("≥", self.least)) if n is not None)
+        target = ", ".join(f"{sign} {n:,g}" for sign, n in (("≤", self.most), ("≥", self.least)) if n is not None)
         return f"| {self.title} | {value} | {target} | {target and ('met' if self.is_met else 'MISSED')} |"
 
 

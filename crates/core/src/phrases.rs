@@ -31,3 +31,6 @@ pub const NO_SCHEMA: &str = "no schema";
 pub const TRACKED_TABLE: &str = "tracked table";
 /// In the warning that a definition of an untrusted site is ignored.
 pub const ACCEPT_OWN: &str = "accept = own";
+
+/// Start of a process's text in `pg_stat_activity`, while that tells the progress of long work.
+pub const IN_PROGRESS: &str = "gundb: in progress: ";

@@ -18,6 +18,7 @@
 //! | `referring_rows` | rows that refer to others by foreign keys |
 //! | `rows` | statements that read and write single rows of a tracked table |
 //! | `rules` | the declared rules of tracked tables with their results |
+//! | `sample` | estimates of the number and the size of a table's rows |
 //! | `schemas` | the tables of a schema as `track_schema` sees them, and those that wait to be tracked |
 //! | `scope_children` | the children of tables with scopes: their column, their triggers and their parents |
 //! | `sequences` | the sequences from which a tracked table takes integers |
@@ -41,6 +42,7 @@ pub(super) mod references;
 pub(super) mod referring_rows;
 pub(super) mod rows;
 pub(super) mod rules;
+pub(super) mod sample;
 pub(super) mod schemas;
 pub(super) mod scope_children;
 pub(super) mod sequences;
@@ -64,6 +66,7 @@ pub use references::*;
 pub use referring_rows::*;
 pub use rows::*;
 pub use rules::*;
+pub use sample::*;
 pub use schemas::*;
 pub use scope_children::*;
 pub use sequences::*;

@@ -31,6 +31,7 @@
 //! | `numbering` | the number of each site, and the keys and ranges that follow from it |
 //! | `old_stream`, `holdover` | a table gains scopes: the scope of a former row, and of an event that arrives later |
 //! | `names` | guesses from the names of tables and columns |
+//! | `size` | the disk and WAL that the first events of a table take |
 //! | `options` | the options of a table |
 //! | `schema` | the site that begins the tables of a schema, and the step for each table |
 
@@ -61,6 +62,7 @@ pub mod renumbering;
 mod row;
 pub mod schema;
 pub mod scope;
+pub mod size;
 mod slip;
 mod stage;
 pub mod twins;
@@ -72,7 +74,7 @@ pub use change::{Action, Change, Clash, Write};
 pub use clash::{Claim, Concession, FirstStep, Settlement, UniqueColumn, tied_groups};
 pub use conflict::{ConflictKind, RowConflict};
 pub use cut::{Carried, Cut};
-pub use history::{History, Patch};
+pub use history::{History, Patch, informed_patches, patches_of_insert};
 pub use layout::{FirstValues, Layout, Layouts};
 pub use lineage::{Lineage, Membership};
 pub use loss::{Doubt, Loss, is_named_like_amount};

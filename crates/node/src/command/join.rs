@@ -8,7 +8,7 @@ use gundb_replication::Store;
 use gundb_trust::{Code, Invite};
 use serde_json::json;
 
-use crate::command::progress::{transfers_of_database, with_transfers};
+use crate::command::progress::{progress_of_database, with_progress};
 use crate::command::retention::{parse_stream_and_keep, warn_of_short_keep};
 use crate::command::{Context, gateway, schema};
 use crate::error::{Error, Kind, Result};
@@ -40,9 +40,9 @@ pub struct Join {
     /// Also run all later migrations of that site
     #[arg(long, requires = "owner")]
     follow: bool,
-    /// Maximum seconds for the first exchange
-    #[arg(long, default_value_t = 60, value_name = "SECONDS")]
-    timeout: u64,
+    /// Maximum seconds for the first exchange [default: 60, and between databases for as long as it makes progress]
+    #[arg(long, value_name = "SECONDS")]
+    timeout: Option<u64>,
 }
 
 impl Join {
@@ -56,9 +56,9 @@ impl Join {
                 .hint("Give the URL of the database with --store."));
         }
         let outcome = match context.url() {
-            Some(url) => with_transfers(
+            Some(url) => with_progress(
                 context.out.is_json(),
-                || request.invite().and_then(|invite| why_waiting(url, invite)).or_else(|| transfers_of_database(url)),
+                || request.invite().and_then(|invite| why_waiting(url, invite)).or_else(|| progress_of_database(url)),
                 || self.at_database(context, url, &request),
             )?,
             None => at_edge(context, &request)?,
@@ -132,15 +132,29 @@ impl Join {
                 Err(error) => return Err(error.into()),
             }
         }
-        let timeout = format!("{} s", self.timeout);
+        let timeout = format!("{} s", self.timeout().as_secs());
         let values = [Value::Text(name), Value::Text(&timeout)];
-        let is_done = connection.value("SELECT gundb.sync_now($1, $2::interval)::text", &values)?;
+        let mut progress = None;
+        let is_done = loop {
+            let is_done: bool = connection.value("SELECT gundb.sync_now($1, $2::interval)::text", &values)?;
+            if is_done || self.timeout.is_some() {
+                break is_done;
+            }
+            // The message of a stalled transfer changes with the time.
+            let is_stalled =
+                connection.value("SELECT (status <> 'OK')::text FROM gundb.check_health('transfers')", &[])?;
+            let now = progress_of_database(url).filter(|now| *now != transfer::NO_TRANSFER);
+            if is_stalled || std::mem::replace(&mut progress, now) == progress {
+                break false;
+            }
+            connection.warnings();
+        };
         let said = if is_done { "everything was exchanged".to_owned() } else { connection.warnings().join(" ") };
         Ok(Some(Outcome { peer: name.clone(), is_done, said, details: json!({}) }))
     }
 
     fn timeout(&self) -> Duration {
-        Duration::from_secs(self.timeout)
+        Duration::from_secs(self.timeout.unwrap_or(60))
     }
 }
 
@@ -158,7 +172,7 @@ fn at_edge(context: &Context, request: &Request<'_>) -> Result<Option<Outcome>> 
         let transfers = Store::transfers(&*edge, &request.invite()?.inviter_name).ok()?;
         Some(transfer::finding(transfers.as_slice(), now_ms()).message)
     };
-    let outcome = with_transfers(context.out.is_json(), progress, || request.join(&edge, &context.store));
+    let outcome = with_progress(context.out.is_json(), progress, || request.join(&edge, &context.store));
     Arc::into_inner(edge).map_or(Ok(()), Edge::close)?;
     outcome
 }

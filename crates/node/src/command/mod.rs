@@ -6,6 +6,7 @@
 mod append;
 pub mod ask;
 mod bundle;
+mod close;
 mod compact;
 mod compare;
 mod completions;

@@ -8,7 +8,7 @@ use std::time::Duration;
 use gundb_core::milliseconds::duration_text;
 use gundb_replication::SharedStore;
 
-use crate::command::progress::{transfers_of_database, transfers_of_store, with_transfers};
+use crate::command::progress::{progress_of_database, transfers_of_store, with_progress};
 use crate::command::{Context, gateway, output::Output, run, warn, warn_if_ahead};
 use crate::error::{Error, Kind, Result};
 use crate::http;
@@ -159,7 +159,7 @@ impl Sync {
                     tell(&mut context.out, &mut told, outcome);
                 })
             };
-            let synced = with_transfers(is_json, || transfers_of_database(&url), exchange);
+            let synced = with_progress(is_json, || progress_of_database(&url), exchange);
             told?;
             return Ok(synced?);
         }
@@ -180,7 +180,7 @@ impl Sync {
                 }
             })
         };
-        let synced = with_transfers(is_json, || transfers_of_store(&store, &configuration), exchange);
+        let synced = with_progress(is_json, || transfers_of_store(&store, &configuration), exchange);
         drop(store);
         match ahead {
             Some((peer, ahead_ms)) => {

@@ -7,6 +7,7 @@ use std::io::{IsTerminal, Read, Write, stderr};
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::Duration;
 
+use gundb_core::phrases::IN_PROGRESS;
 use gundb_core::sync::transfer;
 use gundb_replication::SharedStore;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
@@ -14,7 +15,7 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use crate::command::Context;
 use crate::peers::config::Config;
 use crate::progress::Progress;
-use crate::site::postgres::connection::Connection;
+use crate::site::postgres::connection::{Connection, Value};
 use crate::store::transaction::now_ms;
 
 /// Work that takes less time gets no bar.
@@ -65,9 +66,9 @@ impl Context {
     }
 }
 
-/// Runs an exchange, and prints the message of the health check `transfers` every few seconds while it changes. These
-/// are whole lines, since the exchange prints its results meanwhile.
-pub fn with_transfers<T>(is_json: bool, read: impl Fn() -> Option<String> + Send, exchange: impl FnOnce() -> T) -> T {
+/// Runs an exchange or other work of a site, and prints its progress every few seconds while that changes. These are
+/// whole lines, since the exchange prints its results meanwhile.
+pub fn with_progress<T>(is_json: bool, read: impl Fn() -> Option<String> + Send, exchange: impl FnOnce() -> T) -> T {
     std::thread::scope(|scope| {
         let (_running, ended) = channel::<()>();
         scope.spawn(move || {
@@ -83,12 +84,16 @@ pub fn with_transfers<T>(is_json: bool, read: impl Fn() -> Option<String> + Send
     })
 }
 
-/// Reads that message from a database.
-pub fn transfers_of_database(url: &str) -> Option<String> {
-    Connection::dial(url, None).ok()?.value("SELECT message FROM gundb.check_health('transfers')", &[]).ok()
+/// Returns the progress of a database's long work, or else the message of its health check `transfers`.
+pub fn progress_of_database(url: &str) -> Option<String> {
+    let statement = "
+        SELECT coalesce((SELECT string_agg(substr(query, length($1) + 1), '; ') FROM pg_catalog.pg_stat_activity
+                          WHERE datname = current_database() AND state = 'active' AND starts_with(query, $1)),
+                        (SELECT message FROM gundb.check_health('transfers')))";
+    Connection::dial(url, None).ok()?.value(statement, &[Value::Text(IN_PROGRESS)]).ok()
 }
 
-/// Reads that message from an edge store, for the peers that it dials.
+/// Returns the message of the health check `transfers` of an edge store, for the peers that it dials.
 pub fn transfers_of_store(store: &SharedStore, config: &Config) -> Option<String> {
     let all = Vec::from_iter(config.peers.iter().filter_map(|peer| store.transfers(&peer.name).ok()?));
     Some(transfer::finding(&all, now_ms()).message)

@@ -121,14 +121,15 @@ pub(super) fn await_tables(context: &Context, connection: &Connection, patience:
         SELECT state, problem, (SELECT pg_catalog.max(pg_catalog.substr(query, 8)) FROM pg_catalog.pg_stat_activity
                                  WHERE datname = pg_catalog.current_database() AND backend_type = 'gundb migration')
           FROM gundb.schema_status WHERE is_local";
-    let mut last_progress = Instant::now();
+    let (mut last_progress, mut told) = (Instant::now(), String::new());
     loop {
         let row = connection.row(statement, &[])?;
         match (row.text(0)?, row.optional(2)?) {
             ("waiting", Some(activity)) if row.optional(1)?.is_none() => {
                 last_progress = Instant::now();
-                if !context.out.is_json() && !activity.is_empty() {
+                if !context.out.is_json() && !activity.is_empty() && activity != told {
                     let _ = writeln!(stderr(), "{activity}");
+                    activity.clone_into(&mut told);
                 }
             }
             ("waiting", _) if last_progress.elapsed() < patience => {}

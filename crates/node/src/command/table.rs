@@ -9,6 +9,8 @@ use gundb_core::tracked::schema::is_skipped;
 use serde_json::json;
 
 use crate::advice::{self, Profile};
+use crate::command::close::Close;
+use crate::command::progress::{progress_of_database, with_progress};
 use crate::command::text::text_of;
 use crate::command::{Context, warn};
 use crate::error::{Error, Kind, Result};
@@ -26,6 +28,8 @@ pub enum Table {
         #[arg(long)]
         notes: bool,
     },
+    /// Keep the disk flat: make the old changes of all tables of a schema final, and drop them at this site
+    Close(Close),
 }
 
 #[derive(Debug, clap::Args)]
@@ -67,6 +71,7 @@ impl Table {
         let connection = connect(context)?;
         match self {
             Table::Share(share) => share.run(context, &connection),
+            Table::Close(close) => close.run(context, &connection),
             Table::Advise { schema, notes } => {
                 let schema = advice::Schema::read(&connection, &schema)?;
                 let profile = advice::advise(&schema, &|rule| rule.holds(&connection), notes)?;
@@ -93,22 +98,20 @@ impl Share {
         let [dry_run, theirs, options] =
             [json!(self.dry_run), json!(self.theirs), json!(profile.options)].map(|it| it.to_string());
         let [schema, dry_run, theirs, options] = [&self.schema, &dry_run, &theirs, &options].map(|it| Value::Text(it));
-        let rows = connection.transaction(|| {
+        let track = || {
             for table in untracked.iter().filter(|_| !self.dry_run) {
                 connection.rows("SELECT gundb.untrack_table($1::regclass)::text", &[Value::Text(&table.label)])?;
             }
             connection.rows(statement, &[schema, Value::Texts(profile.skip.as_deref()), dry_run, theirs, options])
-        })?;
+        };
+        let url = context.url();
+        let progress = || progress_of_database(url?);
+        let rows = with_progress(context.out.is_json(), progress, || connection.transaction(track))?;
         let cells = |row: &Record| (0..4).map(|at| Ok(json!(row.optional(at)?))).collect();
         let rows = rows.iter().map(cells).collect::<Result<Vec<Vec<_>>>>()?;
         context.out.table(&["table", "result", "why", "fix"], &rows)?;
         context.out.flush()?;
-        for warning in connection.warnings_with_hints() {
-            match &warning.hint {
-                Some(hint) => warn(context, &warning.message, hint),
-                None => context.warn(&warning.message),
-            }
-        }
+        pass_warnings_on(context, connection);
         if !lacking.is_empty() {
             context.warn(&format!("the schema lacks these tables of the profile: {}", lacking.join(", ")));
         }
@@ -151,6 +154,15 @@ impl Share {
             }
         }
         Ok(())
+    }
+}
+
+pub(super) fn pass_warnings_on(context: &Context, connection: &Connection) {
+    for warning in connection.warnings_with_hints() {
+        match &warning.hint {
+            Some(hint) => warn(context, &warning.message, hint),
+            None => context.warn(&warning.message),
+        }
     }
 }
 

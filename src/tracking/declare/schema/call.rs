@@ -149,7 +149,9 @@ fn track_schema(arguments: &Arguments) -> Result<Vec<Attempt>> {
             TableResult::Tracked | TableResult::Joined | TableResult::Already | TableResult::Waits(_)
                 if arguments.dry_run =>
             {
-                forecast.of_table(table, &*plan.described()?, &request.options)?
+                let described = plan.described()?;
+                let size = if plan.begins() { forecast.of_size(&described, &request)? } else { None };
+                Vec::from_iter(forecast.of_table(table, &described, &request.options)?.into_iter().chain(size))
             }
             _ => Vec::new(),
         };

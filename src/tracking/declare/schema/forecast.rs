@@ -1,13 +1,16 @@
-//! The warnings of a dry run about what an application may rely on. They come from the catalog and from names alone.
+//! The warnings of a dry run: about what an application may rely on, from the catalog and from names alone; and about
+//! the size of histories, from a sample of rows.
 
-use crate::catalog::{self, SchemaTable};
+use crate::catalog::{self, SampledColumn, SchemaTable};
 use crate::error::{Error, Result, state};
 use crate::pg::boundary;
 use crate::tracking::declare::options::declare;
+use crate::tracking::declare::schema::request::Request;
 use crate::tracking::declare::schema::rules::Rules;
 use crate::tracking::keys::default_sequences::{self, Shared};
 use crate::tracking::keys::ranges;
 use crate::tracking::merge::unique_columns;
+use crate::tracking::scopes::choice::Choice;
 use crate::tracking::table::Tracked;
 use crate::tracking::table::column::{Column, Form};
 use gundb_core::phrases::{BLOCKS, GETS_NULL_IN, IN_A_CLASH, SKIP_IT};
@@ -16,7 +19,12 @@ use gundb_core::tracked::names::{
     is_named_like_number, is_named_like_reference, is_next_number, local_content, snake_case,
 };
 use gundb_core::tracked::options::{TableOptions, listed};
+use gundb_core::tracked::size::FirstEvents;
 use std::collections::BTreeSet;
+
+/// Size of a table from which on that of its history is estimated, and size of a history from which on it is told.
+const SAMPLED_BYTES: u64 = 128 << 10;
+const TOLD_BYTES: u64 = 2_000_000;
 
 /// The facts about the tables so far that are, or would be, shared.
 #[derive(Default)]
@@ -25,6 +33,10 @@ pub struct Forecast<'a> {
     shared: Shared,
     has_blocks: bool,
     has_references: bool,
+    /// The histories of the large tables that would be begun.
+    sizes: Vec<FirstEvents>,
+    /// The number of scopes that these include.
+    scopes: u64,
 }
 
 impl<'a> Forecast<'a> {
@@ -66,6 +78,39 @@ impl<'a> Forecast<'a> {
         Ok(found)
     }
 
+    /// Returns the warning of a table whose history would be begun, if it is large.
+    pub fn of_size(&mut self, tracked: &Tracked, request: &Request) -> Result<Option<String>> {
+        if catalog::bytes_without_indexes(tracked.table)? < SAMPLED_BYTES {
+            return Ok(None);
+        }
+        let excluded = listed(&request.options.exclude);
+        let shared = tracked.columns.iter().enumerate().filter(|(_, column)| !excluded.contains(&column.name));
+        let columns = Vec::from_iter(shared.map(|(at, column)| SampledColumn {
+            name: &column.name,
+            is_printed: matches!(column.form, Form::Json | Form::Printed),
+            is_in_key: tracked.key.contains(&at),
+        }));
+        let mut sample = catalog::sample_sizes(tracked.table, &columns)?;
+        let has_scopes = request.scopes.as_ref().is_some_and(|choice| !matches!(choice, Choice::Everywhere));
+        if has_scopes {
+            // In a scope, keys begin with the table's stream.
+            sample.iter_mut().for_each(|row| row.key += tracked.stream.len() as u64 + 1);
+        }
+        let mut size = FirstEvents::estimate(&sample, has_scopes);
+        if let Some(Choice::Column { name, .. }) = &request.scopes {
+            // Tables share their scopes.
+            let new = catalog::count_values(tracked.table, name)?.saturating_sub(self.scopes);
+            self.scopes += new;
+            size = (0..new).fold(size, |size, _| size.plus(FirstEvents::OF_SCOPE));
+        }
+        if size.disk < TOLD_BYTES {
+            return Ok(None);
+        }
+        self.sizes.push(size);
+        let more = if has_scopes { ", and up to twice that WAL if checkpoints fall meanwhile" } else { "" };
+        Ok(Some(format!("its history will take {size}{more}")))
+    }
+
     fn may_hold_keys(&self, tracked: &Tracked, column: &Column) -> bool {
         let name = snake_case(&column.name);
         let names = |table: &SchemaTable| {
@@ -93,7 +138,13 @@ impl<'a> Forecast<'a> {
     /// Warns of what concerns the whole schema.
     pub fn warn(self, schema: &str, each: &TableOptions, rules: &Rules) -> Result<()> {
         let undivided = self.undivided(schema, each, rules)?;
+        let total = self.sizes.iter().copied().fold(FirstEvents::default(), FirstEvents::plus);
         let warnings = [
+            (
+                self.sizes.len() > 1,
+                format!("the histories of all large tables will take {total}"),
+                "Make room for both, here and at each site that joins.",
+            ),
             (
                 !undivided.is_empty(),
                 format!("these sequences will give the same numbers at each site: {}", undivided.join(", ")),

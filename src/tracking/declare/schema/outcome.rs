@@ -78,6 +78,11 @@ impl<'a> Plan<'a> {
         Ok(Plan { table, request, rules, stream, tracked, facts })
     }
 
+    /// Returns true if the step makes the first events of the table.
+    pub fn begins(&self) -> bool {
+        self.facts.step() == TrackingAction::Begin
+    }
+
     /// Returns the outcome as far as it is known without reading rows.
     pub fn predict(&self) -> Result<TableResult> {
         let step = self.facts.step();

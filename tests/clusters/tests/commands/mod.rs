@@ -3,6 +3,7 @@
 mod advice;
 #[path = "../../../../crates/node/tests/processes/browser.rs"]
 mod browser;
+mod close;
 mod console;
 mod console_decisions;
 mod console_warnings;
