@@ -19,8 +19,8 @@ impl Writes {
 
     /// Returns the number, which stays until the next write.
     pub fn look(&self) -> u64 {
-        let before = self.0.update(SeqCst, SeqCst, |number| number.next_multiple_of(2));
-        before.next_multiple_of(2)
+        let before = self.0.fetch_update(SeqCst, SeqCst, |number| Some(number.next_multiple_of(2)));
+        before.unwrap_or_else(|number| number).next_multiple_of(2)
     }
 
     /// Returns the number without a promise that the next write changes it. It equals one of `look` only if none came.
