@@ -199,8 +199,10 @@ unsafe fn apply_deferred_to(
     while let Some(keys) = groups.pop() {
         let Err(why) = come(&keys)? else { continue };
         if let [key] = keys[..] {
-            if !States::open(view.number)?.lock(&[key], Busy::Left)?.is_empty() {
-                // Entries change only under the key's lock, which whoever removes them holds too.
+            // Entries change only under the key's lock, which whoever removes them holds too. The failure has freed
+            // it, so the worker may have it now. A caller waits, unless it was a lock that failed.
+            let busy = if origin == Origin::Applied || why.is_of_lock() { Busy::Left } else { Busy::Awaited };
+            if !States::open(view.number)?.lock(&[key], busy)?.is_empty() {
                 catalog::note_late(view.number, key, &why)?;
             }
             // The other keys are still due, and come first next time.
