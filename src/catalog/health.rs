@@ -3,6 +3,7 @@
 use crate::catalog::has_function;
 use crate::catalog::query::Query;
 use crate::error::{Result, internal};
+use crate::pg::sequence;
 use crate::pg::spi::{Mode, Row, arg};
 use gundb_core::SiteId;
 use gundb_core::health::{Check, Finding, Problem, Status};
@@ -10,6 +11,7 @@ use gundb_core::health_facts::Facts;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use std::collections::BTreeSet;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 /// The lead in milliseconds from which the events of other sites wait.
 const AHEAD_MAX_MS: &str = "(SELECT setting::bigint * 1000 FROM pg_settings WHERE name = 'gundb.max_time_drift')";
@@ -81,6 +83,20 @@ pub fn finding_for_report(check: Check) -> Result<Option<Finding>> {
     let statement = "SELECT h.status FROM gundb.health_checks() c, gundb.check_health(c) h WHERE c = $1";
     let status = Query::owner(Mode::Read).as_of_now().value(statement, &[arg::text(check.name())], Row::text)?;
     Ok(status.map(|status| Finding::unclassified(check.name(), Status::named(&status), "", None)))
+}
+
+/// Returns a hash of what checks read and no write of this database announces: roles, which all databases share, and
+/// sequences, from which most keys are drawn without a transaction id.
+pub fn unannounced_state() -> Result<u64> {
+    let query = || Query::owner(Mode::Read).as_of_now();
+    let of_server = "SELECT sum(hashtext(r)) FROM (SELECT r::text FROM pg_roles r
+                      UNION ALL SELECT m::text FROM pg_auth_members m
+                      UNION ALL SELECT s::text FROM pg_db_role_setting s
+                      UNION ALL SELECT (datdba, datacl)::text FROM pg_database WHERE datname = current_database()) s (r)";
+    let sequences = "SELECT seqrelid FROM pg_sequence JOIN pg_class c ON c.oid = seqrelid
+                      WHERE relpersistence <> 't' ORDER BY 1";
+    let positions = Vec::from_iter(query().rows(sequences, &[], |row| row.oid(1))?.into_iter().map(sequence::position));
+    Ok(BuildHasherDefault::<DefaultHasher>::new().hash_one((query().value(of_server, &[], Row::int8)?, positions)))
 }
 
 /// Runs a statement that takes the name of a check, and returns one JSON text.

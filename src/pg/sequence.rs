@@ -5,6 +5,7 @@
 use crate::error::Result;
 use crate::pg::boundary::try_pg;
 use pgrx::pg_sys::{self, Datum, FunctionCallInfo, Oid};
+use std::ptr::null_mut;
 
 // Unguarded bindings, so that `try_pg` receives the complete error.
 unsafe extern "C-unwind" {
@@ -33,6 +34,28 @@ pub fn draw(sequence: Oid) -> Result<i64> {
 /// away until the transaction ends.
 pub fn last_drawn(sequence: Oid) -> Result<Option<i64>> {
     ask(pg_sequence_last_value, sequence)
+}
+
+/// Returns `last_value`, whoever asks, and keeps no lock. None if the sequence is locked or gone.
+pub fn position(sequence: Oid) -> Option<i64> {
+    const LOCK: pg_sys::LOCKMODE = pg_sys::AccessShareLock as pg_sys::LOCKMODE;
+    // SAFETY: what is opened is closed. A sequence has one row, which begins with that bigint.
+    unsafe {
+        if !pg_sys::ConditionalLockRelationOid(sequence, LOCK) {
+            return None;
+        }
+        let relation = pg_sys::try_relation_open(sequence, pg_sys::NoLock as pg_sys::LOCKMODE);
+        let mut last = None;
+        if !relation.is_null() {
+            let scan = pg_sys::systable_beginscan(relation, Oid::INVALID, false, null_mut(), 0, null_mut());
+            let row = pg_sys::systable_getnext(scan).as_mut();
+            last = row.map(|row| pg_sys::heap_getattr(row, 1, (*relation).rd_att, &mut false).value() as i64);
+            pg_sys::systable_endscan(scan);
+            pg_sys::relation_close(relation, pg_sys::NoLock as pg_sys::LOCKMODE);
+        }
+        pg_sys::UnlockRelationOid(sequence, LOCK);
+        last
+    }
 }
 
 /// Runs `currval`.

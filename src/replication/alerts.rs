@@ -2,7 +2,7 @@
 //!
 //! Must hold: the sessions of a database share the results of the costly checks, so that a hub does not run them for
 //! each peer. A check leaves no lock behind in the transaction of a session. Those that read every table run again only
-//! after a write, so that a site at rest is at rest. `gundb.health` itself always runs all.
+//! after a change, so that a site at rest is at rest. `gundb.health` itself always runs all.
 
 use crate::catalog;
 use crate::error::Result;
@@ -14,7 +14,7 @@ use crate::replication::{delivery, reports};
 use crate::state::shared;
 use crate::state::unwritten::{ALERT_BYTES_MAX, ALERTS, Alerts};
 use gundb_core::health::{Check, Finding};
-use gundb_core::report::{Alert, Circumstances, KeptAlerts};
+use gundb_core::report::{Alert, Basis, Circumstances, KeptAlerts};
 use gundb_replication::reports::AT_REST_MS;
 use std::time::Duration;
 
@@ -36,7 +36,9 @@ pub fn renew() -> Result<KeptAlerts> {
     let begun_ms = run::now_ms();
     let before = kept();
     before.iter().for_each(|due| keep(&due.clone().prolonged(begun_ms)));
-    let lasting = before.filter(|kept| circumstances().is_some_and(|now| kept.still_last(begun_ms, now)));
+    let unannounced = catalog::unannounced_state()?;
+    let lasts = |kept: &KeptAlerts| circumstances().is_some_and(|now| kept.still_last(begun_ms, now));
+    let lasting = before.filter(|kept| kept.rests_on(unannounced) && lasts(kept));
     // Only time can have stranded these changes since.
     let is_all_delivered =
         || if_possible(|| Ok(spi::as_owner(|| spi::with_latest_snapshot(delivery::problems))?.is_empty()));
@@ -49,7 +51,8 @@ pub fn renew() -> Result<KeptAlerts> {
         return Ok(made);
     }
     let writes = shared::database()?.writes.look();
-    let made = KeptAlerts::until_a_write(findings(|check| !check.is_quick())?, writes, begun_ms, run::now_ms());
+    let all = findings(|check| !check.is_quick())?;
+    let made = KeptAlerts::until_a_write(all, Basis { writes, unannounced }, begun_ms, run::now_ms());
     keep(&made);
     let streams = if_possible(|| spi::as_owner(catalog::streams))?.len();
     shared::database_if_any().inspect(|mine| mine.callers.lock().are_checks_slow = streams >= MANY_STREAMS);

@@ -29,6 +29,8 @@ use std::time::{Duration, Instant};
 
 /// Interval at which the sequences of tables with new events are checked.
 const CHECK_EVERY: Duration = Duration::from_secs(1);
+/// Interval at which those of all tables are, if somebody has written. A key can be drawn without a row.
+const SWEEP_EVERY: Duration = Duration::from_secs(60);
 /// Time after which the worker turns to its peers before it goes on with the next table.
 const STEP_MAX: Duration = Duration::from_millis(5);
 /// Maximum tables whose sequences are looked at in one transaction, since each takes locks.
@@ -65,6 +67,8 @@ pub struct KeyBlocks {
     sites: Vec<SiteId>,
     /// Tables for which nothing was left to do, by stream. Only their sequences can change that without a definition.
     settled: BTreeMap<String, Settled>,
+    /// The time at which their sequences were last looked at, and the database's number of writes before it.
+    swept: Option<(Instant, u64)>,
     /// Rewrites that are under way, by stream.
     rewrites: BTreeMap<String, Rewrite>,
     /// True if new definitions may concern the sequences that count in ranges.
@@ -91,14 +95,17 @@ impl Chore for KeyBlocks {
         Ok(())
     }
 
-    fn next_at(&self, _: &DatabaseSlot) -> Option<Instant> {
-        if self.round.is_empty() { self.due } else { self.stepped }
+    fn next_at(&self, mine: &DatabaseSlot) -> Option<Instant> {
+        if self.round.is_empty() { self.due.into_iter().chain(self.sweep_at(mine)).min() } else { self.stepped }
     }
 
     /// Checks the sequences that are due.
     fn run(&mut self, pass: &mut Pass) -> Result<()> {
         let begun = *self.stepped.insert(pass.now);
-        if self.due.take_if(|_| self.round.is_empty()).is_some() {
+        if self.round.is_empty() && (self.swept.is_none() || self.sweep_at(pass.mine).is_some_and(|at| at <= begun)) {
+            self.sweep(pass.mine, begun)?;
+        }
+        if self.due.take_if(|due| *due <= begun && self.round.is_empty()).is_some() {
             match chore("list the tracked tables", || self.begin_round())? {
                 Some(true) => self.streams.clear(),
                 _ => self.due_at(begun + CHECK_EVERY),
@@ -123,6 +130,23 @@ impl Chore for KeyBlocks {
 impl KeyBlocks {
     fn due_at(&mut self, at: Instant) {
         self.due = Some(self.due.map_or(at, |due| due.min(at)));
+    }
+
+    fn sweep_at(&self, mine: &DatabaseSlot) -> Option<Instant> {
+        let is_wanted = self.may_give.is_some() && !self.settled.is_empty();
+        self.swept.filter(|(_, writes)| is_wanted && *writes != mine.writes.peek()).map(|(at, _)| at + SWEEP_EVERY)
+    }
+
+    /// Makes the settled tables due whose sequences need something.
+    fn sweep(&mut self, mine: &DatabaseSlot, now: Instant) -> Result<()> {
+        self.swept = Some((now, mine.writes.look()));
+        self.round = self.settled.iter().map(|(stream, (tracked, _))| (tracked.table, stream.clone())).collect();
+        self.leave_out_settled()?;
+        if !self.round.is_empty() {
+            self.streams.extend(self.round.drain(..).map(|(_, stream)| stream));
+            self.due_at(now);
+        }
+        Ok(())
     }
 
     /// Lists the tables to check. Returns false during a restore.

@@ -95,9 +95,18 @@ pub struct Circumstances {
     pub free: u64,
 }
 
+/// The state of a database before the checks began.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Basis {
+    /// As in [`Circumstances`].
+    pub writes: u64,
+    /// A hash of all that can change without a write. It costs more, so only whoever runs checks looks at it.
+    pub unannounced: u64,
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 struct Lasting {
-    writes: u64,
+    basis: Basis,
     /// The free bytes below which the disk may have a problem.
     free_min: u64,
     until_ms: u64,
@@ -119,14 +128,14 @@ impl KeptAlerts {
         }
     }
 
-    /// Like [`KeptAlerts::new`] for a database. `writes` was read before the checks began.
-    pub fn until_a_write(findings: Vec<Finding>, writes: u64, begun_ms: u64, now_ms: u64) -> KeptAlerts {
+    /// Like [`KeptAlerts::new`] for a database.
+    pub fn until_a_write(findings: Vec<Finding>, basis: Basis, begun_ms: u64, now_ms: u64) -> KeptAlerts {
         let lasting = || findings.iter().filter(|finding| lasts(&finding.check));
         let is_passing = |problem: &Problem| [Code::Locked, Code::CheckFailed].contains(&problem.code);
         let is_sound = !lasting().flat_map(|finding| &finding.problems).any(is_passing);
         let daily_bytes = lasting().filter_map(|finding| finding.figures.get(DAILY_BYTES)).max().copied();
         let lasting = is_sound.then_some(Lasting {
-            writes,
+            basis,
             free_min: daily_bytes.unwrap_or(0).saturating_mul(HISTORIES_WARNING_DAYS),
             until_ms: now_ms + LASTING_MAX_MS,
             rest_ms: idle_rest_ms(begun_ms, now_ms),
@@ -137,8 +146,15 @@ impl KeptAlerts {
     /// Returns true if the results that last until a write still hold.
     pub fn still_last(&self, now_ms: u64, now: Circumstances) -> bool {
         self.lasting.is_some_and(|then| {
-            then.writes == now.writes && then.free_min <= now.free && (self.made_ms..then.until_ms).contains(&now_ms)
+            then.basis.writes == now.writes
+                && then.free_min <= now.free
+                && (self.made_ms..then.until_ms).contains(&now_ms)
         })
+    }
+
+    /// Returns true if those results were found with this [`Basis::unannounced`].
+    pub fn rests_on(&self, unannounced: u64) -> bool {
+        self.lasting.is_some_and(|then| then.basis.unannounced == unannounced)
     }
 
     /// Like [`KeptAlerts::is_due`], with a longer rest while nobody writes.

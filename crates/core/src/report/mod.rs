@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::health::{Code, Status};
 use crate::id::SiteId;
-pub use alert::{Alert, Circumstances, KeptAlerts};
+pub use alert::{Alert, Basis, Circumstances, KeptAlerts};
 pub(crate) use findings::links_finding;
 pub use findings::{peers_finding, reports_finding};
 pub use intervals::Intervals;

@@ -316,7 +316,9 @@ fn kept_alerts_age_without_being_news_and_cost_a_hundredth_of_the_time() {
 fn results_of_tables_last_until_a_write_less_room_or_an_hour() {
     let disk = Finding::of_one(health::Check::Disk, Problem::new(Code::DiskFilling, Status::Ok, "Room."));
     let unfit = Finding::of_one(health::Check::Tables, Problem::critical(Code::TableUnfit, "Unfit."));
-    let kept = KeptAlerts::until_a_write(vec![disk.figure(health::DAILY_BYTES, 10_u64), unfit], 4, 900, 1_000);
+    let basis = Basis { writes: 4, unannounced: 7 };
+    let kept = KeptAlerts::until_a_write(vec![disk.figure(health::DAILY_BYTES, 10_u64), unfit], basis, 900, 1_000);
+    assert_eq!([7, 8].map(|unannounced| kept.rests_on(unannounced)), [true, false]);
     let idle = Circumstances { writes: 4, free: 1_830 };
     assert_eq!([60_999, 61_000].map(|now_ms| kept.is_due_in(now_ms, idle)), [false, true]);
     for changed in [Circumstances { writes: 5, ..idle }, Circumstances { free: 1_829, ..idle }] {
@@ -331,5 +333,5 @@ fn results_of_tables_last_until_a_write_less_room_or_an_hour() {
     assert_eq!(Vec::from_iter(later.with_others(Vec::new(), 0, 71_010).at(71_010).map(|it| it.check)), ["tables"]);
 
     let locked = Finding::of_one(health::Check::Tables, Problem::locked("Locked."));
-    assert!(!KeptAlerts::until_a_write(vec![locked], 4, 900, 1_000).still_last(1_000, idle));
+    assert!(!KeptAlerts::until_a_write(vec![locked], basis, 900, 1_000).still_last(1_000, idle));
 }
