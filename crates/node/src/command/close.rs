@@ -2,6 +2,7 @@
 //!
 //! Invariant: with or without `--confirm`, the same calls run in one transaction. So both refuse the same.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use gundb_core::phrases::ADD_SHRINK_VIEWS;
@@ -47,21 +48,26 @@ struct History {
     bytes_a_day: Option<u64>,
     /// The site that closes it, if that is another.
     closed_elsewhere: Option<String>,
+    /// The site that has begun that table, if that is another.
+    begun_elsewhere: Option<String>,
     closed_after_ms: Option<u64>,
     keep_ms: Option<u64>,
     kept_by: Option<String>,
+    /// The scopes that have another retention than their group. None keeps everything.
+    exceptions: BTreeMap<String, Option<u64>>,
 }
 
 /// A group may have tables in other schemas too.
 const HISTORIES: &str = r#"
     WITH tracked AS (
-        SELECT t."table"::text, t.stream, c.relnamespace = quote_ident($1)::regnamespace AS is_asked,
+        SELECT t."table"::text, t.stream, t.begun_at, c.relnamespace = quote_ident($1)::regnamespace AS is_asked,
                (SELECT max(d.data->>'group') || '/' FROM gundb.definition d
                  WHERE d.key = t.stream AND d.type = 'TableScoped') AS prefix
           FROM gundb.tracked_table t JOIN pg_catalog.pg_class c ON c.oid = t."table"),
     history AS (
         SELECT prefix, string_agg("table", ', ' ORDER BY stream) AS tables,
-               min("table") FILTER (WHERE is_asked) AS "table", min(stream) FILTER (WHERE is_asked) AS stream
+               min("table") FILTER (WHERE is_asked) AS "table", min(stream) FILTER (WHERE is_asked) AS stream,
+               CASE WHEN bool_and(begun_at <> gundb.site_name()) THEN min(begun_at) END AS begun_elsewhere
           FROM tracked GROUP BY prefix, coalesce(prefix, stream) HAVING bool_or(is_asked)),
     figures AS MATERIALIZED (SELECT name, rows, bytes, bytes_a_day FROM gundb.stream),
     settings AS MATERIALIZED (
@@ -69,13 +75,15 @@ const HISTORIES: &str = r#"
                (extract(epoch FROM closed_after) * 1000)::bigint AS closed_after_ms,
                CASE WHEN closed_after IS NOT NULL THEN nullif(closed_by, gundb.site_name()) END AS closed_elsewhere
           FROM gundb.retention)
-    SELECT (to_jsonb(h) || to_jsonb(f) || coalesce(to_jsonb(s), '{}'))::text
+    SELECT (to_jsonb(h) || to_jsonb(f) || coalesce(to_jsonb(s), '{}') || to_jsonb(e))::text
       FROM history h
       LEFT JOIN settings s ON s.subject = coalesce(h.prefix || '*', h.stream),
            LATERAL (SELECT coalesce(sum(rows), 0) AS events, coalesce(sum(bytes), 0) AS bytes,
                            nullif(sum(bytes_a_day), sum(bytes) FILTER (WHERE rows > 0)) AS bytes_a_day,
                            greatest(sum(rows - gundb.stream_rows_since(name, (now() - $2::interval)::gundb.hlc)), 0) AS older
-                      FROM figures WHERE coalesce(starts_with(name, h.prefix), name = h.stream)) f
+                      FROM figures WHERE coalesce(starts_with(name, h.prefix), name = h.stream)) f,
+           LATERAL (SELECT coalesce(jsonb_object_agg(o.subject, o.keep_ms), '{}') AS exceptions FROM settings o
+                     WHERE starts_with(o.subject, h.prefix) AND o.keep_ms IS DISTINCT FROM s.keep_ms) e
      ORDER BY h.stream"#;
 
 impl Close {
@@ -122,6 +130,13 @@ impl Close {
     fn close(&self, connection: &Connection, history: &History) -> Result<()> {
         let age = self.age();
         if self.closes(history) {
+            // The last call counts, so this one would replace a closing of which this site has not heard yet.
+            if let Some(site) = history.begun_elsewhere.as_ref().filter(|_| history.closed_after_ms.is_none()) {
+                let message = format!("{site} has begun this history, and is not known to close it");
+                let hint = "Run the command there first, and let the sites sync. To let this site close the history, \
+                            call gundb.close_history here.";
+                return Err(Error::new(Kind::Differs, message).hint(hint));
+            }
             let statement = "SELECT gundb.close_history($1::regclass, $2::interval)::text";
             connection.rows(statement, &[Value::Text(&history.table), Value::Text(&age)])?;
         }
@@ -147,8 +162,12 @@ impl Close {
         if let Some(before) = longer(history.closed_after_ms).filter(|_| self.closes(history)) {
             context.warn(&format!("changes of {tables} become final after {age}, and no longer after {before}"));
         }
-        if let Some(before) = longer(history.keep_ms) {
-            context.warn(&format!("this site keeps changes of {tables} for {age}, and no longer for {before}"));
+        let of_scopes =
+            history.exceptions.iter().map(|(scope, ms)| (scope, ms.map_or(Some("ever".into()), |_| longer(*ms))));
+        for (subject, before) in of_scopes.chain([(tables, longer(history.keep_ms))]) {
+            if let Some(before) = before {
+                context.warn(&format!("this site keeps changes of {subject} for {age}, and no longer for {before}"));
+            }
         }
     }
 

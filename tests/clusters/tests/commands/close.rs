@@ -25,6 +25,7 @@ async fn one_command_at_each_site_makes_its_disk_flat() {
     let owner = Store { at: url(firm.server.home(), "app", "hub") };
     let early = firm.at("north").fails(&["table", "close", "public", "1s", "--kept-by", "hub", "--confirm"]);
     has(early.1, "no site closes the history");
+    has(firm.at("north").fails(&["table", "close", "public", "1s", "--confirm"]).1, "hub has begun this history");
     has(owner.fails(&["table", "close", "tracked", "90d"]).1, "has no tracked table");
 
     let said = Vec::from_iter(close(&owner, &["90d"]).split_whitespace()).join(" ");
@@ -37,6 +38,10 @@ async fn one_command_at_each_site_makes_its_disk_flat() {
     has(close(&owner, &["90d"]), "keeps changes of product for 90d, and no longer for 1800d");
     has(close(&owner, &["1s", "--confirm"]), "become final after 1s, and no longer after 7d");
     assert_eq!(hub.value(RETENTIONS).await, "product 00:00:01 hub, scope/* 00:00:01 hub");
+    hub.run("SELECT gundb.set_retention('scope/north', '900 days'), gundb.set_retention('scope/south', NULL)").await;
+    let said = close(&owner, &["1s", "--confirm"]);
+    has(said.clone(), "scope/north for 1s, and no longer for 900d");
+    has(said, "scope/south for 1s, and no longer for ever");
     until(&north, "SELECT gundb.sync_now('hub')").await;
     // The shop leaves the hub's closing as it is, and its keeper stays.
     let at_north = Store { at: url(firm.server.home(), "app", "north") };
