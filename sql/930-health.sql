@@ -115,9 +115,9 @@ BEGIN
                ARRAY[['Rename tables by ALTER TABLE ... RENAME TO ..., or choose another name by', 'SELECT gundb.create_stream(''name'', ''schema.table'');'],
                      ['Such tables are created in the schema gundb.stream_schema.', NULL]]
           FROM gundb.adoptions() a
-          -- Not reported once somebody has renamed the table.
-         WHERE a.made IS NULL OR EXISTS (SELECT FROM gundb.stream_table t JOIN pg_class c ON c.oid = t.relid
-                                          WHERE t.name = a.name AND c.relname = a.made);
+          LEFT JOIN gundb.stream_table t ON t.name = a.name LEFT JOIN pg_class c ON c.oid = t.relid
+          -- Not reported once somebody has created or renamed the table.
+         WHERE c.relname IS NOT DISTINCT FROM a.made;
 
     WHEN 'foreign_keys' THEN
         RETURN QUERY

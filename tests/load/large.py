@@ -33,6 +33,11 @@ SHAPES = {
         "{}",
     ),
     "scopes": ("n AS id, 'shop ' || n % 40 AS shop, n AS total, md5(n::text) AS note", 1, '{"t": {"scope": "shop"}}'),
+    "scopes of a parent": (
+        "n AS id, n % 40 AS sale, repeat(md5(n::text), 4) AS note",
+        2,
+        '{"sale": {"scope": "shop"}, "t": {"parent": "sale", "by": "sale"}}',
+    ),
 }
 # As with ten million rows under the default.
 FREQUENT_CHECKPOINTS = ("full_page_writes=on", "max_wal_size=32MB", "min_wal_size=32MB", "autovacuum=off")
@@ -53,12 +58,15 @@ def first_rows(bench: Bench) -> Iterator[Figure]:
     for shape, (columns, fewer, options) in SHAPES.items():
         with bench.lab() as lab:
             # The forecast for scopes leaves checkpoints out.
-            site = lab.site("a", *FREQUENT_CHECKPOINTS[: 1 if shape == "scopes" else None])
+            site = lab.site("a", *FREQUENT_CHECKPOINTS[: 1 if shape.startswith("scopes") else None])
             site(f"CREATE TABLE t AS SELECT {columns} FROM generate_series(1, {count // fewer}) n")
             site("ALTER TABLE t ADD PRIMARY KEY (id)")
+            if "parent" in shape:
+                site("CREATE TABLE sale (id int PRIMARY KEY, shop int)")
+                site("INSERT INTO sale SELECT n, n % 2 FROM generate_series(0, 39) n")
             # Otherwise the first reader logs each page for its hint bits, if the cluster has checksums.
             site("VACUUM t")
-            call = f"SELECT why FROM gundb.track_schema(strict => true, options => '{options}'"
+            call = f"SELECT string_agg(why, '') FROM gundb.track_schema(strict => true, options => '{options}'"
             said = re.findall(r"([\d.]+) MB of (?:disk|WAL)", site(f"{call}, dry_run => true)"))
             disk, wal = growth(site, f"{call})")
             if shape.startswith("pgbench"):

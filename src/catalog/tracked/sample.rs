@@ -40,6 +40,13 @@ pub fn bytes_without_indexes(table: Oid) -> Result<u64> {
     Ok(Query::caller(Mode::Latest).value(statement, &[arg::oid(table)], Row::int8)?.unwrap_or(0).unsigned_abs())
 }
 
+/// Returns the bytes of a table's rows and indexes, without its large values.
+pub fn bytes_of_rows(table: Oid) -> Result<u64> {
+    let statement = "SELECT sum(pg_relation_size(relid) + pg_indexes_size(relid))::bigint
+                       FROM (SELECT $1 UNION SELECT relid FROM pg_partition_tree($1)) t (relid)";
+    Ok(Query::caller(Mode::Latest).value(statement, &[arg::oid(table)], Row::int8)?.unwrap_or(0).unsigned_abs())
+}
+
 pub fn count_roughly(table: Oid) -> Result<u64> {
     let (sample, share) = sample_of(table)?;
     Ok((count(table, &format!("SELECT count(*) {sample}"))? as f64 / share) as u64)

@@ -266,6 +266,9 @@ async fn manual_repair_clears_the_warning() {
     there.run("ALTER TABLE orders RENAME TO own_orders; ALTER TABLE orders_2 RENAME TO orders").await;
     comes_to(&there, ADOPTION, "OK").await;
     comes_to(&there, "SELECT count(*) FROM orders", "1").await;
+    // The worker has failed to make a table that a user has made since.
+    there.run("UPDATE gundb.adoption SET made = NULL, problem = 'lock timeout'").await;
+    assert_eq!(there.value(ADOPTION).await, "OK");
 
     // A peer that is disconnected for a short time is no problem.
     const PEERS: &str = "SELECT status || ' ' || message FROM gundb.health WHERE \"check\" = 'peers'";

@@ -59,6 +59,13 @@ impl FirstEvents {
         FirstEvents { disk: disk as u64, wal: wal as u64 }
     }
 
+    /// Estimates an UPDATE of all rows of a table, which has so many bytes with its indexes.
+    pub fn of_rewrite(bytes: u64, sample: &[RowSize]) -> FirstEvents {
+        let rows = sample.iter().map(|row| row.weight).sum::<f64>() as u64;
+        // Each old page is logged whole, and each row has records for its two versions and for its key.
+        FirstEvents { disk: bytes, wal: 2 * bytes + 3 * ENTRY_RECORD * rows }
+    }
+
     /// Returns the sum of both.
     #[must_use]
     pub fn plus(self, other: FirstEvents) -> FirstEvents {

@@ -56,7 +56,7 @@ struct Known {
 
 /// Adds the tables that the worker has yet to track.
 fn waiting_tables(known: &mut Known, found: &mut Vec<Problem>) -> Result<()> {
-    let mut labels = Vec::new();
+    let (mut labels, mut to_begin) = (Vec::new(), Vec::new());
     for waiting in catalog::waiting_tables()? {
         let Some(table) = catalog::schema_table(waiting.table)?.filter(|table| known.tables.insert(table.oid)) else {
             continue;
@@ -67,9 +67,15 @@ fn waiting_tables(known: &mut Known, found: &mut Vec<Problem>) -> Result<()> {
             let message = format!("Table {label} could not join the other sites, so it is not shared.");
             let problem = Problem::critical(Code::TableJoinRefused, message).about(label);
             found.push(problem.command("This shows why:", track_schema(&table.schema)));
+        } else if Rules::read(&table.schema)?.may_begin() {
+            to_begin.push(label);
         } else {
             labels.push(label);
         }
+    }
+    if !to_begin.is_empty() {
+        let remedy = "The worker tracks a table once it can lock it. If this stays, end long transactions that use it.";
+        found.push(listing(Code::TableWaiting, "Not shared yet, but waiting for the worker", &to_begin).advise(remedy));
     }
     if !labels.is_empty() {
         let remedy = "Run the same migration and gundb.track_schema at the site that begins tables, and exchange events \

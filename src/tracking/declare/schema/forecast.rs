@@ -103,12 +103,17 @@ impl<'a> Forecast<'a> {
             self.scopes += new;
             size = (0..new).fold(size, |size, _| size.plus(FirstEvents::OF_SCOPE));
         }
+        let is_child = matches!(request.scopes, Some(Choice::Child { .. }));
+        if is_child {
+            size = size.plus(FirstEvents::of_rewrite(catalog::bytes_of_rows(tracked.table)?, &sample));
+        }
         if size.disk < TOLD_BYTES {
             return Ok(None);
         }
         self.sizes.push(size);
         let more = if has_scopes { ", and up to twice that WAL if checkpoints fall meanwhile" } else { "" };
-        Ok(Some(format!("its history will take {size}{more}")))
+        let column = if is_child { " and its column gundb_scope" } else { "" };
+        Ok(Some(format!("its history{column} will take {size}{more}")))
     }
 
     fn may_hold_keys(&self, tracked: &Tracked, column: &Column) -> bool {
