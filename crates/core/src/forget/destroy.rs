@@ -71,8 +71,13 @@ impl Concerned {
         let suspect = request.suspect(record)?;
         let trusted =
             self.named_by(&request.records, |other| request.suspect(other).is_none() && other.keep == record.keep);
-        let is_of_other = |event: &Event| event.dot.site != suspect && !is_order(event) && !trusted.contains(&event.id);
-        self.originals.values().any(is_of_other).then_some(Progress::Untrusted)
+        let is_of_other =
+            |event: &&Event| event.dot.site != suspect && !is_order(event) && !trusted.contains(&event.id);
+        // Two sites may have appended one id, as after a retry. Each can speak for its own copy.
+        let of_author = |event: &Event, other: &Record| other.dot.site == event.dot.site && other.keep == record.keep;
+        let is_agreed =
+            |event: &Event| self.named_by(&request.records, |other| of_author(event, other)).contains(&event.id);
+        (!self.originals.values().filter(is_of_other).all(is_agreed)).then_some(Progress::Untrusted)
     }
 
     /// Returns true if a request for a key names an event of another key that an untrusted order has hidden. Sites that

@@ -43,6 +43,8 @@ pub struct Forgotten {
     dropped_keys: BTreeSet<String>,
     /// Earlier requests by key that this one makes stricter, each with true if stragglers may still come.
     narrowed: Vec<(Uuid, bool)>,
+    /// An id of the key that an event of another key has too.
+    shared_id: Option<Uuid>,
 }
 
 /// Reason why an owner's action is refused. Nothing was done.
@@ -110,9 +112,14 @@ impl Forgotten {
                 "If a link has accept = own or a filter, repeat this call at the sites behind it.",
             ),
         });
+        let shared = self.shared_id.map(|id| {
+            let message = format!("an event of another key has the id {id} too, and is forgotten with it");
+            (message, "To keep that event, undo the order, append the event with a new id, and forget again.")
+        });
         let hint = "Check the key. The order stands for events that other sites have written.";
         unused
             .chain(narrowed)
+            .chain(shared)
             .chain(self.dropped_key_warnings())
             .chain((self.events == 0).then(|| ("this site has no events with that key".to_owned(), hint)))
             .collect()
@@ -209,6 +216,7 @@ impl Orders {
         let unused = if events.is_empty() { Vec::new() } else { keep.unused(order.events.values()) };
         refuse_misspelt(&unused, &order.keep, &events)?;
         let mut dropped_keys = BTreeSet::from_iter(events.iter().filter_map(|event| Carried::of(event)?.was));
+        let shared_id = shared_id(log, self.stream, &order)?;
         let mut orders = vec![(id, order)];
         for (number, other) in former.iter().enumerate() {
             let id = Uuid::new_v5(&id, &(number as u64).to_be_bytes());
@@ -228,6 +236,7 @@ impl Orders {
             dropped_keys,
             former_keys: former.into_iter().map(|other| other.key).collect(),
             narrowed: self.narrowed(log, target)?,
+            shared_id,
         })
     }
 
@@ -289,6 +298,12 @@ impl Orders {
         left.extend(left_of(&events, keep));
         Ok((Order { key, keep: keep.texts(), events: left, with, ..Order::default() }, events))
     }
+}
+
+/// Returns an id that an order by key names, and that an event of another key has too.
+fn shared_id<L: Log>(log: &L, stream: StreamId, order: &Order) -> Result<Option<Uuid>, L::Error> {
+    let named = if order.key.is_some() { log.events_of_ids(stream, &order.ids())? } else { Vec::new() };
+    Ok(named.iter().find(|event| event.key.is_some() && event.key != order.key).map(|event| event.id))
 }
 
 /// Refuses a path that leads nowhere but resembles a property that would be lost.

@@ -1,13 +1,14 @@
 //! Stragglers: events about the key of a request whose authors had not seen it.
 
-use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 
 use uuid::Uuid;
 
 use super::content::{object, text};
 use super::request::{events_about, named_by};
 use super::{EVENTS_MAX, Keep, Record, Request, by_dot, has_seen, is_order, is_shortened, originals_of};
+use crate::fold::{REVERTED, revert_id};
 use crate::log::Log;
 use crate::tracked::{CARRIED, Carried, INSERTED, LATE};
 use crate::{Dot, Event, Hlc};
@@ -31,6 +32,7 @@ pub(super) fn find_stragglers<L: Log>(log: &L, request: &Request, of_key: &[&Req
     let Some(key) = &first.key else { return across_cuts(log, request) };
     let others = of_key.iter().copied().filter(|other| other.first.request != first.request);
     let (mut stragglers, mut contexts) = (Vec::new(), BTreeMap::new());
+    let mut later_reverts = Vec::new();
     for event in events_about(log, first.dot.stream, key, others)? {
         // Without the first order, a site cannot tell whether others had seen it. Once the key was removed, others
         // may have begun a new life of it without ever getting the order.
@@ -49,7 +51,15 @@ pub(super) fn find_stragglers<L: Log>(log: &L, request: &Request, of_key: &[&Req
         };
         if !records.iter().any(is_seen) {
             stragglers.push(event);
+        } else if event.kind == REVERTED {
+            later_reverts.push(event);
         }
+    }
+    // A revert has the key of its target, so that of a late event is no new beginning. A revocation writes such reverts.
+    if !later_reverts.is_empty() {
+        let named = named_by(log, records)?;
+        let reverts = BTreeSet::from_iter(named.iter().chain(&stragglers).map(|event| revert_id(&event.id)));
+        stragglers.extend(later_reverts.into_iter().filter(|revert| reverts.contains(&revert.id)));
     }
     if stragglers.is_empty() { Ok(stragglers) } else { not_taken(log, request, stragglers) }
 }

@@ -103,12 +103,15 @@ impl<L: LogMut> Upkeep<'_, L> {
             return self.follow_up(first, &stragglers).map(|()| false);
         }
         let (mut has_destroyed, mut after) = (false, Vec::new());
+        // A new order may name the events for whose sake another needs approval.
+        let has_news = request.records.iter().any(|record| !record.is_reviewed());
         for before in &request.records {
             let mut record = before.clone();
             if first.decision == Some(Decision::Stop) {
                 record.decision = first.decision;
             }
-            if !record.is_reviewed() || has_destroyed && !record.is_destroyed {
+            let may_be_cleared = has_news && record.hindrance() == Some(Progress::Untrusted);
+            if !record.is_reviewed() || may_be_cleared || has_destroyed && !record.is_destroyed {
                 if !self.review(request, &mut record)? {
                     return Ok(false);
                 }

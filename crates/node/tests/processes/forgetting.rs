@@ -1,6 +1,7 @@
 //! Orders to forget that meet an unknown upcast, a restore, or a transaction that has partly arrived.
 
 use super::site::Site;
+use super::trust::{medium, sync};
 use crate::support::{self, event, open};
 use gundb_core::Clock;
 use gundb_core::sync::{message::Accept, transfer::Partial};
@@ -45,6 +46,56 @@ fn order_that_drops_a_moved_value_is_reported_until_it_is_restored() {
         van.says(&["forgotten", "restore", order]);
         assert!(!health(&van).contains(WARNING) && van.says(&["read", "moves"]).contains("77"), "{rule}");
     }
+}
+
+const ID: &str = "11111111-1111-7111-8111-000000000001";
+
+#[test]
+fn devices_that_hold_one_late_id_need_no_approval() {
+    let root = TempDir::new().unwrap();
+    let hub = Site::new(root.path(), "hub", &["moves"]);
+    let [van, till] = ["van", "till"].map(|name| {
+        let (_, stick) = medium(root.path(), &format!("stick-{name}"));
+        let code = hub.says(&["invite", name, "--address", &stick]);
+        sync(&[&hub]);
+        let device = Site { directory: root.path().join(name) };
+        device.says(&["join", code.trim(), "--address", &stick]);
+        device.says(&["append", "moves", "Sold", "--key", "c7", "--id", ID]);
+        device
+    });
+    hub.says(&["forgotten", "after", "0s"]);
+    hub.says(&["forget", "moves", "--key", "c7"]);
+    sync(&[&hub, &van, &till].repeat(4));
+    let states = hub.says(&["forgotten"]);
+    assert!(states.contains("destroyed") && !states.contains("stopped"), "{states}");
+}
+
+#[test]
+fn revert_of_a_late_event_is_forgotten_with_it() {
+    let root = TempDir::new().unwrap();
+    let [van, till] = ["van", "till"].map(|name| Site::new(root.path(), name, &["moves"]));
+    van.says(&["append", "moves", "Sold", "--key", "c7"]);
+    carry(&van, &till);
+    van.says(&["append", "moves", "Sold", "--key", "c7", "--id", ID]);
+    till.says(&["forget", "moves", "--key", "c7"]);
+    carry(&van, &till);
+    till.says(&["revert", "moves", ID]);
+    till.says(&["append", "moves", "Returned", "--key", "c7"]);
+    carry(&till, &van);
+    carry(&van, &till);
+    let left = till.says(&["read", "moves", "--key", "c7"]);
+    assert!(left.lines().count() == 1 && left.contains("Returned"), "{left}");
+}
+
+#[test]
+fn order_warns_if_it_takes_an_event_of_another_key() {
+    let root = TempDir::new().unwrap();
+    let [van, till] = ["van", "till"].map(|name| Site::new(root.path(), name, &["moves"]));
+    van.says(&["append", "moves", "Sold", "--key", "c7", "--id", ID]);
+    till.says(&["append", "moves", "Sold", "--key", "c8", "--id", ID]);
+    carry(&van, &till);
+    let said = String::from_utf8(till.run(&["forget", "moves", "--key", "c7"]).stderr).unwrap();
+    assert!(said.contains(&format!("another key has the id {ID}")), "{said}");
 }
 
 #[test]
