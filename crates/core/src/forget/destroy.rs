@@ -9,7 +9,7 @@ use uuid::Uuid;
 
 use super::hide::Naming;
 use super::request::named_by;
-use super::restored::restored_ms;
+use super::restored::{has_outdated_copy, restored_ms};
 use super::{Content, Keep, LogMut, Order, Progress, Record, Request, is_order, is_shortened, originals_of};
 use crate::fold::{REVERTED, reverts_of};
 use crate::log::Log;
@@ -106,7 +106,8 @@ impl Concerned {
         let of_others = self.named_by(&self.records, |other| other.request != request.first.request);
         for event in self.originals.values().filter(|event| !carried.covers(&event.dot)) {
             let has_content = !is_order(event) && ![REVERTED, CARRIED].contains(&event.kind.as_str());
-            if has_content && !of_others.contains(&event.id) && !is_restored(event)? {
+            let is_due = has_content && !of_others.contains(&event.id);
+            if is_due && (!is_restored(event)? || has_outdated_copy(log, event.dot.stream, &event.id)?) {
                 return Ok(true);
             }
         }

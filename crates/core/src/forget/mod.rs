@@ -18,7 +18,7 @@
 //! | `other_keys` | the other keys that a row of a tracked table has had |
 //! | `recall` | the way of an order to sites that do not get its stream |
 //! | `stragglers` | events whose authors had not seen the order |
-//! | `restored` | orders whose content was appended again |
+//! | `restored` | appending the content of an order again |
 //! | `upkeep` | the way to destruction |
 //! | `destroy` | removal of originals, and of keys from orders |
 
@@ -56,10 +56,8 @@ pub use order::{Order, is_order};
 pub use other_keys::{OtherKey, former_keys, later_key};
 pub use outline::{has_outline, is_blank, outline};
 pub use recall::{Recall, Unanswered};
-pub use request::{
-    EVENTS_MAX, ForgetError, Forgotten, Orders, Target, decide, forget, requests_of, restore, restore_under,
-    restored_id,
-};
+pub use request::{EVENTS_MAX, ForgetError, Forgotten, Orders, Target, decide, forget, requests_of};
+pub use restored::{restore, restore_under, restored_id};
 pub(crate) use stragglers::straggler_dots;
 pub use upkeep::{UpkeepInput, run_due};
 

@@ -1,20 +1,19 @@
-//! The actions of a stream's owner: to forget, to stop or approve the destruction, and to append the content anew.
+//! The actions of a stream's owner: to forget, and to stop or approve the destruction.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use uuid::Uuid;
 
-use super::content::{object, without};
+use super::content::object;
 use super::{
-    Content, Decision, HASH, Keep, LogMut, Order, Progress, Record, Request, by_dot, former_keys, is_order, later_key,
-    learn, originals_of, requests,
+    Content, Decision, Keep, LogMut, Order, Progress, Record, Request, by_dot, former_keys, is_order, later_key, learn,
+    originals_of, requests,
 };
-use crate::fold::{REVERTED, revert_id, reverts_of};
 use crate::limits::KEY_BYTES_MAX;
-use crate::log::{Log, NewEvent};
+use crate::log::Log;
 use crate::stream_name::is_permanent;
-use crate::tracked::{CARRIED, Carried, Cut, LATE};
-use crate::{Event, Json, StreamId};
+use crate::tracked::Carried;
+use crate::{Event, StreamId};
 
 /// Maximum events of one request. They are held in memory.
 pub const EVENTS_MAX: usize = 100_000;
@@ -417,70 +416,4 @@ pub fn decide<L: LogMut<Error: From<ForgetError>>>(
         log.put_record(&record)?;
     }
     Ok(())
-}
-
-/// Returns the id under which [`restore`] appends the content of an event again.
-pub fn restored_id(id: &Uuid) -> Uuid {
-    Uuid::new_v5(id, b"restored")
-}
-
-/// Appends the originals of a request's events as new events, and reverts the shortened ones, so that kept values count
-/// once. The new ids follow from the old, so several sites may do this. Returns the new events.
-///
-/// Events are left alone if they are reverted, or if another request that is in force here names them. If such a
-/// request leaves nothing to restore, that is an error.
-pub fn restore<L: LogMut<Error: From<ForgetError>>>(log: &mut L, request: &Request) -> Result<Vec<NewEvent>, L::Error> {
-    restore_under(log, request, None)
-}
-
-/// Like [`restore`], for the events that count under a cut.
-pub fn restore_under<L: LogMut<Error: From<ForgetError>>>(
-    log: &mut L,
-    request: &Request,
-    cut: Option<&Cut>,
-) -> Result<Vec<NewEvent>, L::Error> {
-    let stream = request.first.dot.stream;
-    let mut originals: Vec<Event> = originals_of(log, &named_by(log, &request.records)?)?.into_values().collect();
-    if originals.is_empty() {
-        return Err(ForgetError::Gone(request.first.request).into());
-    }
-    originals.sort_by(Event::cmp_total);
-    if let Some(cut) = cut {
-        originals = cut.counting(originals);
-    }
-    let mut in_force = BTreeMap::new();
-    for other in requests(log.records()?).iter().filter(|other| other.first.request != request.first.request) {
-        let records = other.records.iter().filter(|one| other.suspect(one).is_none() && one.hindrance().is_none());
-        in_force.extend(records.filter(|one| !one.is_destroyed).map(|one| (one.id, one.request)));
-    }
-    let names = log.names(stream, &originals.iter().map(|event| event.id).collect())?;
-    let forgotten_by: BTreeMap<Uuid, Uuid> =
-        names.iter().filter_map(|(id, order)| Some((*id, *in_force.get(order)?))).collect();
-    let is_held = |id: &Uuid| log.events_of_ids(stream, &BTreeSet::from([*id])).map(|events| !events.is_empty());
-    let (mut anew, mut reverts, mut done, mut obstacle) = (Vec::new(), Vec::new(), BTreeSet::new(), None);
-    for Event { id, kind, key, data, meta, .. } in originals {
-        let (held, new_id) = (reverts_of(&id, is_held)?, restored_id(&id));
-        if kind == REVERTED || kind == CARRIED || !done.insert(id) || held.len() % 2 == 1 || is_held(&new_id)? {
-            continue;
-        }
-        if let Some(other) = forgotten_by.get(&id) {
-            obstacle = Some(*other);
-            continue;
-        }
-        let meta = Json::Object(without(&without(&object(&meta), HASH), LATE)).to_string();
-        anew.push(NewEvent { id: new_id, kind, key, data, meta });
-        let last = held.last().unwrap_or(&id);
-        let (data, meta) = ("{}".to_owned(), format!(r#"{{"reverts": ["{last}"]}}"#));
-        reverts.push(NewEvent { id: revert_id(last), kind: REVERTED.to_owned(), key: None, data, meta });
-    }
-    if !anew.is_empty() {
-        let ids = reverts.iter().chain(&anew).map(|event| event.id).collect();
-        log.append(stream, reverts.into_iter().chain(anew.iter().cloned()).collect())?;
-        // Another site may have appended the same ids, and only the order that names them may have come here.
-        log.hide(stream, &ids)?;
-    } else if let Some(other) = obstacle {
-        return Err(ForgetError::InForce(other).into());
-    }
-    decide(log, request, Decision::Approve)?;
-    Ok(anew)
 }

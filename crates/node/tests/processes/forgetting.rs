@@ -88,6 +88,24 @@ fn revert_of_a_late_event_is_forgotten_with_it() {
 }
 
 #[test]
+fn restore_follows_a_revert_that_comes_late() {
+    let root = TempDir::new().unwrap();
+    let [van, till] = ["van", "till"].map(|name| Site::new(root.path(), name, &["moves"]));
+    van.says(&["view", "define", "sold", "SELECT count(*) AS n FROM moves WHERE type = 'Sold'"]);
+    van.says(&["append", "moves", "Sold", "--key", "c7"]);
+    van.says(&["append", "moves", "Sold", "--key", "c7", "--id", ID]);
+    carry(&van, &till);
+    van.says(&["revert", "moves", ID]);
+    let order = till.says(&["forget", "moves", "--key", "c7"]).split_whitespace().last().unwrap().to_owned();
+    till.says(&["forgotten", "restore", &order]);
+    carry(&till, &van);
+    van.says(&["forgotten", "after", "0s"]);
+    assert!(health(&van).contains("not with all events"), "{}", health(&van));
+    van.says(&["forgotten", "restore", &order]);
+    assert_eq!(van.says(&["--json", "view", "show", "sold"]).trim(), r#"{"n": 1}"#);
+}
+
+#[test]
 fn order_warns_if_it_takes_an_event_of_another_key() {
     let root = TempDir::new().unwrap();
     let [van, till] = ["van", "till"].map(|name| Site::new(root.path(), name, &["moves"]));
