@@ -246,7 +246,7 @@ test-openapi: program ## The HTTP service against its OpenAPI file, by schemathe
 
 # Each kind, and its default number of seeds or lives.
 SIMS := protocol=20000 fleet=20000 tables=10000 forget=20000 signatures=20000 retention=40000 cuts=40000 delivery=5000
-STORMS := tables=1000 numbers=500 steps=500 scopes=500 fleet=300 production=200 years=200
+STORMS := tables=1000 numbers=500 steps=500 scopes=500 fleet=300 production=200 years=200 everything=300
 BENCHES := all instructions append replication tpcb queries tables scopes clashes edge import forget retention \
     self-check advice console growth epochs fleet rest
 
@@ -259,11 +259,11 @@ $(addprefix sim-,$(call kinds,$(SIMS))): sim-%:
 	@cargo run --release -p gundb-sim -- --$(patsubst protocol,matrix,$*) --from-seed $(or $(FROM),1) \
 	    --seeds $(or $(SEEDS),$(call count,$(SIMS))) --jobs "$$(nproc)" --keep-going
 
-storm: ## Random lives on real servers: KIND=tables, numbers, steps, scopes, fleet, production, years, or by default all (LIVES=100 for fewer, or SEEDS=7,20-29)
+storm: ## Random lives on real servers: KIND=tables, numbers, steps, scopes, fleet, production, years, everything, or by default all (LIVES=100 for fewer, or SEEDS=7,20-29)
 	@$(MAKE) --keep-going $(addprefix storm-,$(or $(KIND),$(call kinds,$(STORMS))))
 
 $(addprefix storm-,$(call kinds,$(STORMS))): storm-%: extensions program
-	@tests/storm.sh $* --seeds $(or $(SEEDS),1-$(or $(LIVES),$(call count,$(STORMS))))
+	@tests/storm.sh $* --seeds $(or $(SEEDS),1-$(or $(LIVES),$(call count,$(STORMS)))) $(if $(filter everything,$*),--old one)
 
 bench: bench-$(or $(NAME),all) ## The main benchmarks, or one: NAME=instructions, append, replication, tpcb, queries, tables, scopes, clashes, edge, import, forget, retention, self-check, advice, console, growth, epochs, fleet, rest (ROWS=… for a part)
 

@@ -1,22 +1,13 @@
 #!/usr/bin/env bash
-# Builds the last release from git, once, and tests the exchange between its sites and those of this version. Arguments
-# select tests, and RELEASE=0.2.0 an earlier release.
+# Tests the exchange between sites of the last release and those of this version. Arguments select tests, and
+# RELEASE=0.2.0 an earlier release.
 #
-# The last release is the newest directory in tests/releases, and its build stays in target/previous. That takes too
-# long for CI, which replays recorded messages instead (crates/node/tests/released.rs).
+# Building a release takes too long for CI, which replays recorded messages instead (crates/node/tests/released.rs).
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-release=${RELEASE:-$(find tests/releases -mindepth 1 -maxdepth 1 -type d -printf '%f\n' | sort -V | tail -n 1)}
-source=$PWD/target/previous/$release
-if [[ ! -x $source/target/debug/gundb ]]; then
-    echo "mixed: building gundb $release in ${source#"$PWD/"}; this takes some minutes"
-    rm -rf "$source"
-    mkdir -p "$source"
-    git archive "$(<"tests/releases/$release/commit")" | tar -x -C "$source"
-    make -C "$source" --no-print-directory extension-15
-    (cd "$source" && cargo build -p gundb-node)
-fi
+source=$(tests/previous.sh)
+release=${source##*/}
 # shellcheck source=tests/cluster.sh
 source tests/cluster.sh
 GUNDB_PG15=$(cluster_tree 15)

@@ -8,6 +8,7 @@
 #   storm.sh fleet [ARGUMENT ...]        a hub with its devices
 #   storm.sh production [ARGUMENT ...]   a hub with a standby, a pool, rewrites and odd settings
 #   storm.sh years [ARGUMENT ...]        sites that drop old events, over months of faked time
+#   storm.sh everything [ARGUMENT ...]   a chain of shops with all features, judged by the markers of its writes
 #
 #   JOBS=N   lives at a time, each with a PostgreSQL 15 and an 18 of its own; by default one more than there are cores
 set -euo pipefail
@@ -29,8 +30,9 @@ tables | numbers | steps | scopes | fleet)
 production) settings+=(fsync=off max_connections=20 wal_keep_size=1GB gundb.reconnect_max=1) ;;
 # These servers sync, since health would warn otherwise.
 years) settings+=(max_connections=20 autovacuum=off timezone=UTC) ;;
+everything) settings+=(max_connections=20 autovacuum=off gundb.forget_after=0 gundb.reconnect_max=1) ;;
 *)
-    echo "unknown kind $kind; choose tables, numbers, steps, scopes, fleet, production or years" >&2
+    echo "unknown kind $kind; choose tables, numbers, steps, scopes, fleet, production, years or everything" >&2
     exit 2
     ;;
 esac
@@ -56,8 +58,17 @@ export LOCPATH=$cluster_home/locales
 
 [[ $kind != years ]] || cc -O2 -shared -fPIC tests/clusters/src/machine.c -o "$cluster_home/machine.so"
 
+if [[ " $* " == *" --old"* ]]; then
+    previous=$(tests/previous.sh)
+    rm -rf target/pg/previous
+    cp -a --link "$previous/target/pg/15" target/pg/previous
+    cluster_start previous previous "${settings[@]}"
+    cluster_stop previous
+    ln -s "$previous/target/debug/gundb" "$cluster_home/previous/gundb"
+fi
+
 for version in 15 18; do
-    if [[ $kind == production || $kind == years ]]; then
+    if [[ $kind =~ ^(production|years|everything)$ ]]; then
         # Each life starts copies of this server.
         cluster_start "$version" "$version" "${settings[@]}"
         cluster_stop "$version"

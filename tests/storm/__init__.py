@@ -8,7 +8,8 @@ One driver runs all kinds of life:
     shrinking     shorter lives with the same fault
     verdict       what can be wrong
 
-Each of the packages tables, numbers, steps, scopes, fleet, production and years has the world of one kind. They share:
+Each of the packages tables, numbers, steps, scopes, fleet, production, years and everything has the world of one kind.
+They share:
 
     server        a PostgreSQL server, and sessions with it
     line          a proxy that breaks connections

@@ -25,6 +25,7 @@ from typing import Any
 import psycopg
 
 from storm.dice import seeds
+from storm.everything.world import EverythingWorld
 from storm.fleet.world import FleetWorld
 from storm.numbers.world import NumbersWorld
 from storm.production.machines import USER
@@ -36,7 +37,6 @@ from storm.steps.world import StepsWorld
 from storm.tables.world import TablesWorld
 from storm.verdict import Finding, Verdict
 from storm.world import Equipment, Options, World
-from storm.years.life import STEPS
 from storm.years.sites import PLANTS
 from storm.years.world import YearsWorld
 
@@ -50,6 +50,7 @@ KINDS: dict[str, Kind] = {
     "fleet": FleetWorld,
     "production": ProductionWorld,
     "years": YearsWorld,
+    "everything": EverythingWorld,
 }
 SHRINK_SECONDS = 120
 CRASH = re.compile(r"terminated by (signal|exception)|PANIC|TRAP|panicked|assertion")
@@ -83,10 +84,11 @@ def parse_arguments(name: str, kind: Kind, words: Sequence[str]) -> tuple[argpar
     option("--only", type=features, nargs="*", help="features that every life has, and no others")
     option("--without", type=features, nargs="+", help="features that no life has")
     option("--retention", action="store_true", help="skip the seeds whose lives have no retention and no cuts")
-    option("--steps", type=int, help=f"drawn steps of a life; default: {STEPS}")
+    option("--steps", type=int, help="drawn steps of a life")
     option("--plant", choices=PLANTS, help=f"a fault to plant; the run then passes only if a life finds it. {plants}")
     option("--shrink", type=float, help=f"seconds for shrinking a failing life; default: {SHRINK_SECONDS}")
     option("--patience", type=float, help=f"seconds for workers to end a difference; default: {Options.patience}")
+    option("--old", choices=("one", "all"), help="the sites that run the last release; by default none")
     for flag, parse in (("--home", Path), ("--jobs", int), ("--program", Path)):
         parser.add_argument(flag, type=parse, required=True, help=argparse.SUPPRESS)
 

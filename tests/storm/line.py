@@ -19,6 +19,8 @@ class Line:
         self.breaks = sorted(breaks)
         self.connections = 0
         self.bytes = 0
+        self.is_up = True
+        self.ends: set[socket.socket] = set()
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.port: int = self.listener.getsockname()[1]
         threading.Thread(target=self.accept, daemon=True).start()
@@ -32,7 +34,10 @@ class Line:
         self.connections += 1
         carried = 0
         family = socket.AF_UNIX if isinstance(self.to, Path) else socket.AF_INET
+        self.ends.add(near)
         with contextlib.suppress(OSError), near, socket.socket(family) as far:
+            if not self.is_up:
+                return
             far.connect(str(self.to) if isinstance(self.to, Path) else ("127.0.0.1", self.to))
             for end in (near, far) if family == socket.AF_INET else (near,):
                 end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -55,6 +60,16 @@ class Line:
                         self.bytes += len(data)
                         return
                     waiting[far if end is near else near] = data
+
+    def cut(self) -> None:
+        """Ends all connections, and each new one until `mend`."""
+        self.is_up = False
+        while self.ends:
+            with contextlib.suppress(OSError):
+                self.ends.pop().shutdown(socket.SHUT_RDWR)
+
+    def mend(self) -> None:
+        self.is_up = True
 
     def close(self) -> None:
         self.listener.shutdown(socket.SHUT_RDWR)

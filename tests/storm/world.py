@@ -24,6 +24,7 @@ class Options:
     steps: int | None = None
     plant: str | None = None
     patience: float = 10
+    old: str | None = None
 
 
 @dataclass(frozen=True)
