@@ -351,9 +351,15 @@ trickle() {
     done
 }
 
+# Waits until the sender sleeps. One that is stopped at work may hold a lock that the writers need.
+stop_sender() {
+    until grep -q '^State:.S' "/proc/$sender/status"; do sleep 0.05; done
+    kill -STOP "$sender"
+}
+
 # backlog WAY STATEMENT: the sender is stopped while the rows change, so that it finds them all at once.
 backlog() {
-    kill -STOP "$sender"
+    stop_sender
     ask "${from[$1]}" "$2; UPDATE shared SET on_hand = -$((++mark)) WHERE id = 1"
     kill -CONT "$sender"
     until_true "${to[$1]}" "on_hand = -$mark FROM shared WHERE id = 1"
@@ -403,7 +409,7 @@ make_bank() {
 deliver_tpcb() {
     local delivery client i aid tid bid delta
     for ((delivery = 0; delivery < $2; delivery++)); do
-        kill -STOP "$sender"
+        stop_sender
         for client in "${clients[@]}"; do
             for ((i = 0; i < 13; i++)); do
                 aid=$(((RANDOM * 32768 + RANDOM) % 200000 + 1)) tid=$((RANDOM % 20 + 1)) bid=$((RANDOM % 2 + 1))
