@@ -11,7 +11,7 @@ use gundb_sim::fleet::{
 #[test]
 fn fleet_with_all_features_comes_to_rest() {
     let mut counts = Counts::default();
-    for seed in 1..=10 {
+    for seed in (1..=10).chain([14]) {
         counts.add(&run(seed, None, false).unwrap_or_else(|failure| panic!("seed {seed} fails: {failure}")));
     }
     let actions = ["order to forget", "revocation", "restore", "key changed", "stick with a lie", "clock ahead"];
