@@ -74,7 +74,11 @@ def at_rest(bench: Bench) -> Iterator[Figure]:
         servers = {"the site that is dialled": a, "the site that dials": b, "a publisher": near, "a subscriber": far}
         for server in servers.values():
             server("VACUUM ANALYZE")
-        time.sleep(seconds / 2)
+        # Autovacuum follows the set-up within a minute, and a check of all tables follows each write within another.
+        next_id, earlier_ids = "SELECT pg_snapshot_xmax(pg_current_snapshot())::text", None
+        while (next_ids := (a(next_id), b(next_id))) != earlier_ids:
+            earlier_ids = next_ids
+            time.sleep(seconds / 2)
         before = [server.cpu_s() for server in servers.values()]
         time.sleep(seconds)
         for (name, server), then in zip(servers.items(), before, strict=True):
