@@ -55,7 +55,7 @@ pub(super) fn find_stragglers<L: Log>(log: &L, request: &Request, of_key: &[&Req
             later_reverts.push(event);
         }
     }
-    // A revert has the key of its target, so that of a late event is no new beginning. A revocation writes such reverts.
+    // A revert has the key of its target, so that of a late event is no new beginning. A revocation writes these.
     if !later_reverts.is_empty() {
         let named = named_by(log, records)?;
         let reverts = BTreeSet::from_iter(named.iter().chain(&stragglers).map(|event| revert_id(&event.id)));

@@ -98,7 +98,7 @@ pub struct Circumstances {
 /// The state of a database before the checks began.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Basis {
-    /// As in [`Circumstances`].
+    /// A number that changes with each write.
     pub writes: u64,
     /// A hash of all that can change without a write. It costs more, so only whoever runs checks looks at it.
     pub unannounced: u64,
