@@ -113,7 +113,7 @@ impl Forgotten {
         });
         let shared = self.shared_id.map(|id| {
             let message = format!("an event of another key has the id {id} too, and is forgotten with it");
-            (message, "To keep that event, undo the order, append the event with a new id, and forget again.")
+            (message, "If that event is to stay, append its content again, with a new id.")
         });
         let hint = "Check the key. The order stands for events that other sites have written.";
         unused
