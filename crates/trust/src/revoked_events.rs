@@ -2,7 +2,7 @@
 //! on them, so they stay in the log, and each revoking site reverts them as they arrive.
 //!
 //! Invariants: a site takes back only its own automatic reverts, and never overrules a person. No event of another site
-//! is reverted, even if a revoked one has its id.
+//! stays reverted because a revoked one has its id.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,6 +22,8 @@ use crate::{Change, Decided, Denial, DenialKind, Keyring};
 
 /// Maximum events of a stream that one review looks at.
 const EVENTS_AT_ONCE: usize = 2_000;
+/// Number of other sites' events that are worth a note. Fewer are looked at again by the next review.
+const OTHERS_NOTED: usize = 32;
 
 /// The meta of a revert.
 #[derive(Default, Deserialize)]
@@ -39,6 +41,9 @@ struct Progress {
     named: Option<String>,
     #[serde(with = "as_text")]
     reviewed: Clock,
+    /// The events of other sites that cannot have the id of a reverted one. None until a revoked event has come.
+    #[serde(default, with = "as_text::optional", skip_serializing_if = "Option::is_none")]
+    others: Option<Clock>,
 }
 
 /// A revoked event.
@@ -54,6 +59,10 @@ pub struct RevokedEvent {
 
 fn meta(event: &Event) -> Meta {
     serde_json::from_str(&event.meta).unwrap_or_default()
+}
+
+fn is_automatic(revert: &Event) -> bool {
+    revert.kind == REVERTED && meta(revert).revoked_site.is_some()
 }
 
 fn revert(event: &Event, last: Uuid, revoked: Option<SiteId>) -> NewEvent {
@@ -128,6 +137,22 @@ impl<K: Keyring> Suspects<'_, K> {
             (revoked.last, revoked.is_reverted, last) = (revert_id(&revoked.last), !revoked.is_reverted, reverts);
         }
     }
+
+    /// Returns the revert that brings back the event at a dot, if this site has reverted its id as that of a suspect,
+    /// and an event that stands has the same id.
+    fn reclaim(&self, register: &Register, dot: &Dot) -> Result<Option<NewEvent>, K::Error> {
+        let Some(event) = self.keyring.event(dot)?.filter(|event| !is_automatic(event)) else { return Ok(None) };
+        let with_id = |id| self.keyring.events_of_id(dot.stream, id);
+        let (first, id) = (revert_id(&event.id), event.id);
+        let (revoked, last) = self.state(event)?;
+        let is_due = revoked.is_reverted
+            && last.iter().any(|revert| revert.dot.site == register.own && is_automatic(revert))
+            && with_id(first)?.iter().chain(&last).all(|revert| revert.dot.site == self.site || is_automatic(revert))
+            && with_id(id)?.iter().any(|copy| copy.dot.site == self.site)
+            && with_id(id)?.iter().any(|copy| register.stands(&copy.dot))
+            && with_id(revert_id(&revoked.last))?.is_empty();
+        Ok(is_due.then(|| revert(&revoked.event, revoked.last, Some(self.site))))
+    }
 }
 
 /// Returns true if this site has ever revoked another, so that new events may need a review.
@@ -154,17 +179,23 @@ pub fn review<K: Keyring>(keyring: &K) -> Result<Vec<Vec<Change>>, K::Error> {
         for (stream, heads) in heads(&clock, site) {
             let (name, named) = (format!("review/{site}/{stream}"), named.as_ref().map(Clock::to_string));
             let progress = read_note::<_, Progress>(keyring, &name)?.filter(|progress| progress.named == named);
-            let mut reviewed = progress.unwrap_or_default().reviewed;
+            let Progress { mut reviewed, mut others, .. } = progress.unwrap_or_default();
+            let of_stream = clock.restrict_to_streams(|other| other == stream);
             let dots: Vec<Dot> = between(&reviewed.join(&safe), &heads).take(EVENTS_AT_ONCE).collect();
             let mut reverts = BTreeMap::new();
             for dot in &dots {
                 reviewed.advance(dot);
                 let is_revoked = !register.stands(dot);
                 let root = if is_revoked { suspects.root(dot)? } else { former.root(dot)? };
+                if is_revoked && others.is_none() {
+                    others = Some(of_stream.clone());
+                }
+                if root.is_none() {
+                    reverts.extend(suspects.reclaim(&register, dot)?.map(|revert| (revert.id, revert)));
+                }
                 // A carried row stands for the events of others.
                 let Some(root) = root.filter(|root| !is_order(root) && root.kind != CARRIED) else { continue };
                 let (revoked, last) = suspects.state(root)?;
-                let is_automatic = |revert: &Event| meta(revert).revoked_site.is_some();
                 let is_due = match (is_revoked, revoked.is_reverted) {
                     (true, false) => last.iter().all(|revert| revert.dot.site == site || is_automatic(revert)),
                     (false, true) => last.iter().any(|revert| revert.dot.site == register.own && is_automatic(revert)),
@@ -172,12 +203,18 @@ pub fn review<K: Keyring>(keyring: &K) -> Result<Vec<Vec<Change>>, K::Error> {
                 };
                 // A thief may have given that id to another event. Then this one stays, and is listed.
                 if is_due && keyring.events_of_id(stream, revert_id(&revoked.last))?.is_empty() {
-                    reverts.insert(revoked.last, revert(&revoked.event, revoked.last, Some(site)));
+                    reverts.insert(revert_id(&revoked.last), revert(&revoked.event, revoked.last, Some(site)));
                 }
             }
-            if !dots.is_empty() {
+            let of_others = Vec::from_iter(of_stream.iter().filter(|head| head.site != site));
+            let later = Vec::from_iter(others.iter().flat_map(|seen| between(seen, &of_others)).take(EVENTS_AT_ONCE));
+            for dot in &later {
+                others.iter_mut().for_each(|seen| _ = seen.advance(dot));
+                reverts.extend(suspects.reclaim(&register, dot)?.map(|revert| (revert.id, revert)));
+            }
+            if !dots.is_empty() || !reverts.is_empty() || later.len() >= OTHERS_NOTED {
                 let reverts = (!reverts.is_empty()).then(|| Change::Revert(stream, reverts.into_values().collect()));
-                let note = Change::Note(name, Some(json(&Progress { named, reviewed })));
+                let note = Change::Note(name, Some(json(&Progress { named, reviewed, others })));
                 groups.push(reverts.into_iter().chain([note]).collect());
             }
         }
@@ -237,7 +274,7 @@ pub fn restore<K: Keyring>(keyring: &K, name: &str, before_ms: Option<u64>, ids:
         reverts.entry(revoked.event.dot.stream).or_default().push(revert(&revoked.event, revoked.last, None));
     }
     let site = Register::read(keyring)?.find(keyring, name)?;
-    let judged = Progress { named: None, reviewed: keyring.clock()?.of_site(site) };
+    let judged = Progress { reviewed: keyring.clock()?.of_site(site), ..Progress::default() };
     let reverts = reverts.into_iter().map(|(stream, reverts)| Change::Revert(stream, reverts));
     Ok((listed.len() as u64, reverts.chain([Change::Note(judged_note(site), Some(json(&judged)))]).collect()))
 }

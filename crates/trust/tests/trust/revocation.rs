@@ -125,6 +125,28 @@ fn thief_gains_nothing_by_reverts_or_by_the_ids_of_others() {
 }
 
 #[test]
+fn honest_event_counts_although_a_revoked_one_with_its_id_came_first() {
+    for others in [0, 50] {
+        let [mut hub, mut clinic, mut tablet] = fleet();
+        let mut van = Site::new("van");
+        hub.revoke("tablet");
+        let [shared, unwanted, stolen] = [tablet.write(), tablet.write(), tablet.write()];
+        assert!(clinic.take(&mut tablet, false));
+        meet(&mut hub, &mut clinic);
+        assert!(!clinic.counts(shared));
+        (0..others).for_each(|_| _ = clinic.write());
+        meet(&mut hub, &mut clinic);
+        for id in [shared, unwanted] {
+            van.append(stream(), NewEvent { id, ..van.new_event() });
+        }
+        revert(&mut van, unwanted);
+        assert!(hub.take(&mut van, false));
+        meet(&mut hub, &mut clinic);
+        assert_eq!([shared, unwanted, stolen].map(|id| clinic.counts(id)), [true, false, false]);
+    }
+}
+
+#[test]
 fn word_of_a_device_counts_nowhere_even_if_a_hub_forwards_it() {
     let [mut hub, mut clinic, mut tablet] = fleet();
     assert!(tablet.take(&mut hub, true) && tablet.take(&mut clinic, true));
