@@ -132,6 +132,11 @@ impl Members {
         self.last_acknowledgement(site).zip(self.sites.get(&site)?.get(1))
     }
 
+    /// Returns the time of a site's last acknowledgement.
+    pub fn acknowledgement_ms(&self, site: SiteId) -> Option<u64> {
+        self.last_acknowledgement(site).map(|last| last.event.hlc.millis())
+    }
+
     /// Returns the events that a site held at its last acknowledgement.
     pub fn acknowledged_by(&self, site: SiteId) -> Clock {
         self.last_acknowledgement(site).map(|last| last.context.clone()).unwrap_or_default()

@@ -5,8 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::health::{Code, Problem, Tool};
 use gundb_core::log::Log;
+use gundb_core::members::Members;
+use gundb_core::milliseconds::DAY_MS;
 use gundb_core::retention::{RetainedLog, Settings};
-use gundb_core::{Clock, Dot, SiteId, StreamId, as_text};
+use gundb_core::{Clock, Dot, Event, SiteId, StreamId, as_text};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -22,8 +24,25 @@ const EVENTS_AT_ONCE: usize = 2_000;
 struct Note {
     #[serde(with = "as_text")]
     reviewed: Clock,
+    /// The same at the end of the last review that has left no event.
+    #[serde(default, with = "as_text")]
+    known: Clock,
     /// For each site, the time and the id of the last event that came again after that site's retention.
     last: BTreeMap<Uuid, (u64, Uuid)>,
+    #[serde(default)]
+    races: Vec<Race>,
+}
+
+/// Further copies of ids, which a site must get before it drops the first ones.
+#[derive(Serialize, Deserialize)]
+struct Race {
+    site: Uuid,
+    /// One of the ids.
+    id: Uuid,
+    /// Time from which the site may drop a first copy.
+    due_ms: u64,
+    #[serde(with = "as_text")]
+    copies: Clock,
 }
 
 impl Note {
@@ -34,6 +53,41 @@ impl Note {
     fn read<L: RetainedLog>(log: &L, stream: &str) -> Result<Note, L::Error> {
         let note = log.gate_note(&Note::name(log, stream))?;
         Ok(note.and_then(|note| serde_json::from_str(&note).ok()).unwrap_or_default())
+    }
+
+    fn tell(&mut self, site: Uuid, found: (u64, Uuid)) {
+        self.last.entry(site).and_modify(|last| *last = found.max(*last)).or_insert(found);
+    }
+
+    /// Takes note of all events with one id.
+    fn add(&mut self, watched: &Watched, copies: &[Event]) {
+        let (Some(first), Some(last)) = (copies.first(), copies.last()) else { return };
+        let (site, due_ms) = (watched.site.0, first.hlc.millis().saturating_add(watched.keep_ms));
+        if last.hlc.millis() > due_ms {
+            return self.tell(site, (last.hlc.millis(), last.id));
+        }
+        // The site drops only what its keeper has, so copies that came here together reach it in time.
+        let (known, new): (Vec<_>, Vec<_>) = copies.iter().partition(|copy| self.known.covers(&copy.dot));
+        if known.is_empty() || new.is_empty() {
+            return;
+        }
+        let needed = Clock::from_iter(copies.iter().map(|copy| copy.dot).filter(|dot| dot.site != watched.site));
+        match self.races.iter_mut().find(|race| (race.site, race.due_ms / DAY_MS) == (site, due_ms / DAY_MS)) {
+            Some(race) => (race.due_ms, race.copies) = (race.due_ms.min(due_ms), race.copies.join(&needed)),
+            None => self.races.push(Race { site, id: first.id, due_ms, copies: needed }),
+        }
+    }
+
+    /// Ends the races that a site has won by its acknowledgement, and those whose time is over.
+    fn decide(&mut self, members: &Members, now_ms: u64) {
+        for race in std::mem::take(&mut self.races) {
+            let site = SiteId(race.site);
+            let is_in_time = members.acknowledgement_ms(site).is_some_and(|at_ms| at_ms <= race.due_ms);
+            if is_in_time && race.copies <= members.acknowledged_by(site) {
+                continue;
+            }
+            if now_ms > race.due_ms { self.tell(race.site, (now_ms, race.id)) } else { self.races.push(race) }
+        }
     }
 }
 
@@ -65,23 +119,23 @@ fn watched<L: Log>(log: &L, settings: &Settings) -> Result<Vec<Watched>, L::Erro
     Ok(all)
 }
 
-/// Returns the streams of such views that have events which [`review`] has yet to look at.
+/// Returns the streams of such views in which [`review`] has something to look at.
 pub(crate) fn unreviewed<L: RetainedLog>(log: &L, settings: &Settings) -> Result<Vec<String>, L::Error> {
     let mut found = Vec::new();
     for stream in BTreeSet::from_iter(watched(log, settings)?.into_iter().map(|one| one.stream)) {
-        let (id, reviewed) = (StreamId::of_name(&stream), Note::read(log, &stream)?.reviewed);
-        let is_new = |head: Dot| head.stream == id && !reviewed.covers(&head);
-        found.extend(log.clock()?.iter().any(is_new).then_some(stream));
+        let (id, note) = (StreamId::of_name(&stream), Note::read(log, &stream)?);
+        let is_new = |head: Dot| head.stream == id && !note.reviewed.covers(&head);
+        found.extend((!note.races.is_empty() || log.clock()?.iter().any(is_new)).then_some(stream));
     }
     Ok(found)
 }
 
 /// Looks for repeated ids among the next events of a stream. Returns 0 if events are left, as a pause.
 pub fn review<B: Backend>(site: &mut B, stream: &str) -> Result<Option<u64>, B::Error> {
-    let (name, note, is_full) = site.in_snapshot(|| {
+    let (name, note, is_full, is_news) = site.in_snapshot(|| {
         let (log, id) = (&*site.log()?, StreamId::of_name(stream));
         let (mut note, mut ids) = (Note::read(log, stream)?, BTreeSet::new());
-        let mut left = EVENTS_AT_ONCE;
+        let (mut left, races) = (EVENTS_AT_ONCE, note.races.len());
         for head in log.clock()?.restrict_to_streams(|other| other == id).iter() {
             while left > 0 && !note.reviewed.covers(&head) {
                 let next = log.event_from(&Dot { seq: note.reviewed.get(head.site, id, head.lane) + 1, ..head })?;
@@ -90,20 +144,23 @@ pub fn review<B: Backend>(site: &mut B, stream: &str) -> Result<Option<u64>, B::
                 left -= 1;
             }
         }
-        let mut times = BTreeMap::<Uuid, (u64, u64)>::new();
-        for event in log.events_of_ids(id, &ids)? {
-            let at_ms = event.hlc.millis();
-            let (first_ms, last_ms) = times.entry(event.id).or_insert((at_ms, at_ms));
-            (*first_ms, *last_ms) = (at_ms.min(*first_ms), at_ms.max(*last_ms));
-        }
+        let mut events = log.events_of_ids(id, &ids)?;
+        events.sort_by_key(|event| (event.id, event.hlc));
         for one in watched(log, &Settings::read(log)?)?.iter().filter(|one| one.stream == stream) {
-            let late = times.iter().filter(|(_, (first_ms, last_ms))| last_ms - first_ms > one.keep_ms);
-            let last = late.map(|(id, (_, last_ms))| (*last_ms, *id)).chain(note.last.get(&one.site.0).copied()).max();
-            note.last.extend(last.map(|last| (one.site.0, last)));
+            events.chunk_by(|a, b| a.id == b.id).for_each(|copies| note.add(one, copies));
         }
-        Ok((Note::name(log, stream), note, left == 0))
+        if left > 0 {
+            note.known = note.reviewed.clone();
+        }
+        if !note.races.is_empty() {
+            note.decide(&B::members(log)?, site.now_ms());
+        }
+        let is_news = left < EVENTS_AT_ONCE || note.races.len() != races;
+        Ok((Note::name(log, stream), note, left == 0, is_news))
     })?;
-    site.set_gate_note(&name, &serde_json::to_string(&note).unwrap_or_default())?;
+    if is_news {
+        site.set_gate_note(&name, &serde_json::to_string(&note).unwrap_or_default())?;
+    }
     Ok(is_full.then_some(0))
 }
 
@@ -120,8 +177,8 @@ pub fn problems<L: RetainedLog>(
         let Some((_, id)) = last.filter(|(at_ms, _)| *at_ms > since_ms) else { continue };
         let Some(name) = name_of(site)? else { continue };
         let message = format!(
-            "The kept view {view} at {name} may count events twice, such as {id}. They were appended again after the \
-             retention of {name} was over."
+            "The kept view {view} at {name} may count events twice, such as {id}. They were appended again, and \
+             {name} may have dropped the first ones before it got the second."
         );
         let problem = Problem::warning(Code::KeptStateStale, message)
             .about(&view)

@@ -295,6 +295,25 @@ async fn keeper_tells_of_an_id_that_comes_again_after_it_was_dropped() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn keeper_tells_of_a_second_copy_that_was_written_in_time_and_arrives_late() {
+    let mut fleet = Fleet::new().await;
+    let van = fleet.world.enrol("van").await;
+    let id = "00000000-0000-0000-0000-000000000001";
+    fleet.world.device(&van, &["append", "sales", "Sold", "--id", id]);
+    let sales = format!("SELECT gundb.append('sales', 'Sold', id => '{id}'); {}", sale("'a'", 0, 1, "a"));
+    fleet.world.hub.run(&sales).await;
+    fleet.pass(40).await;
+    fleet.world.hub.run("SELECT gundb.create_stream('notes')").await;
+    let is_reviewed = "SELECT EXISTS (SELECT FROM gundb.trust_note WHERE name LIKE '%repeats/%/sales')";
+    until(&fleet.world.hub, is_reviewed).await;
+    assert_eq!(fleet.world.problem("kept_state_stale").await, "");
+    fleet.world.sync(&van);
+    fleet.world.hub.run("SELECT gundb.create_stream('more')").await;
+    let is_told = format!("SELECT EXISTS (SELECT FROM gundb.problem WHERE message LIKE '%total% at shop may%{id}%')");
+    until(&fleet.world.hub, &is_told).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn restamp_of_a_settled_id_is_told() {
     let mut fleet = Fleet::new().await;
     let id = "00000000-0000-0000-0000-000000000001";
