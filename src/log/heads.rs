@@ -211,7 +211,12 @@ pub fn clock_by(deadline: Deadline, at: Visibility) -> Result<Clock> {
 
 /// Returns the clock of all events held, or None if a lock would have to be waited for.
 pub fn clock_now(at: Visibility) -> Result<Option<Clock>> {
-    with_all(|tables| Ok(Reader::new(at, Some(Deadline::after_ms(0))).clock(tables)?.ok()))
+    with_all(|tables| clock_now_of(tables, at))
+}
+
+/// Like [`clock_now`] for all streams, which are these.
+pub fn clock_now_of(tables: &[StreamTable], at: Visibility) -> Result<Option<Clock>> {
+    Ok(Reader::new(at, Some(Deadline::after_ms(0))).clock(tables)?.ok())
 }
 
 /// Calls `f` with all streams. A process that exchanges events has them in a cache.

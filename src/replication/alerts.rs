@@ -65,9 +65,11 @@ pub fn are_slow_checks_wanted(mine: &shared::DatabaseSlot) -> bool {
     callers.are_checks_slow && run::now_ms().abs_diff(callers.reported_ms) < AT_REST_MS
 }
 
-/// Returns true if a report would renew the kept alerts within this time.
-pub fn are_checks_due(within: Duration) -> bool {
-    kept().is_some_and(|kept| is_due(&kept, run::now_ms() + within.as_millis() as u64))
+/// Returns true if a report would run all costly checks within this time. Those that a site at rest repeats cost less
+/// than the empty caches of a new process.
+pub fn are_all_checks_due(within: Duration) -> bool {
+    let then_ms = run::now_ms() + within.as_millis() as u64;
+    kept().is_some_and(|kept| kept.is_due(then_ms) && !circumstances().is_some_and(|now| kept.still_last(then_ms, now)))
 }
 
 fn is_due(kept: &KeptAlerts, now_ms: u64) -> bool {

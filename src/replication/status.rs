@@ -8,7 +8,7 @@ use crate::log::{heads, run};
 use crate::pg::attempt::if_possible;
 use crate::pg::call::ret;
 use crate::pg::scan::{Scan, Visibility};
-use crate::pg::{boundary, relation, spi};
+use crate::pg::{boundary, relation, spi, strong_locks};
 use crate::replication::peer;
 use crate::state::deferred::DeferredWork;
 use crate::state::{shared, transaction};
@@ -162,7 +162,13 @@ pub struct Held {
 impl Held {
     pub fn read() -> Result<Held> {
         let mut held = Held { clock: Clock::new(), tables: BTreeMap::new(), locked: Vec::new() };
-        for table in heads::with_all(|streams| Ok(streams.to_vec()))? {
+        let tables = heads::with_all(|streams| Ok(streams.to_vec()))?;
+        if !strong_locks::may_exist()
+            && let Some(clock) = heads::clock_now_of(&tables, Visibility::Snapshot)?
+        {
+            return Ok(Held { clock, tables: tables.into_iter().map(|table| (table.stream, table)).collect(), ..held });
+        }
+        for table in tables {
             match for_reading(table.table, Parts::Heads, Deadline::of_statement())? {
                 Ok(_readable) => held.clock = held.clock.join(&heads::clock(Some(&table), Visibility::Snapshot)?),
                 Err(blocked) => held.locked.push((table.name.clone(), blocked.told(&stream_label(&table))?)),

@@ -33,7 +33,7 @@ impl Chore for HealthChecks {
 
     fn run(&mut self, pass: &mut Pass) -> Result<()> {
         self.checker.take_if(|checker| !checker.is_running() && checker.begun.elapsed() > LEAD);
-        if self.checker.is_none() && alerts::are_checks_due(LEAD) {
+        if self.checker.is_none() && alerts::are_all_checks_due(LEAD) {
             self.checker = Child::start("gundb health", "gundb_health_main", Oid::INVALID);
         }
         self.look_at = pass.now + LEAD / 2;
