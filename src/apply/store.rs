@@ -13,7 +13,6 @@ use crate::state::change_log::{self, Change};
 use crate::state::shared::DatabaseSlot;
 use crate::state::{last_writers, replica_mode};
 use gundb_core::apply::Receiver;
-use gundb_core::stream_name::system_stream;
 use gundb_core::{Clock, Dot, Event, Hlc, Lane, SiteId, StreamId};
 use pgrx::PgMemoryContexts;
 use std::collections::{BTreeMap, BTreeSet};
@@ -61,11 +60,9 @@ pub fn refusal<T>(outcome: Result<T>) -> Result<core::result::Result<T, AttemptE
 pub fn store<'a>(local: &LocalState, events: impl Iterator<Item = &'a Event>) -> Result<()> {
     let mut by_stream: BTreeMap<StreamId, Vec<&Event>> = BTreeMap::new();
     let own = local.own().0;
-    let mut returned = None::<Hlc>;
+    let mut returned = Vec::new();
     for event in events {
-        if event.dot.site == own && event.dot.stream != system_stream() {
-            returned = Some(returned.map_or(event.hlc, |earliest| earliest.min(event.hlc)));
-        }
+        returned.extend((event.dot.site == own).then_some(event));
         by_stream.entry(event.dot.stream).or_default().push(event);
     }
     for (stream, events) in by_stream {
@@ -76,7 +73,7 @@ pub fn store<'a>(local: &LocalState, events: impl Iterator<Item = &'a Event>) ->
             }
         }
     }
-    returned.map_or(Ok(()), returned_work::note)
+    returned_work::note(&returned)
 }
 
 /// Stores events of one stream.

@@ -1,4 +1,4 @@
-//! Names the consumers whose work may have come back without their position.
+//! Notes what a restore has left behind events that come back: the positions of consumers, and sequences.
 //!
 //! A consumer's work and its position commit together. But a restore or a failover can lose both, and peers then return
 //! only the events. Nothing says which consumer has caused an event, so each one is named that could have.
@@ -8,40 +8,55 @@ use crate::error::Result;
 use crate::log::heads;
 use crate::pg::scan::Visibility;
 use crate::pg::spi;
-use gundb_core::Hlc;
-use gundb_core::health::{Code, Problem};
+use gundb_core::definitions::SEQUENCE_DECLARED;
+use gundb_core::health::{Problem, returned_work};
+use gundb_core::stream_name::system_stream;
+use gundb_core::{Clock, Event, Hlc};
+use std::collections::BTreeSet;
 
-/// Runs when own events have come back, of which the earliest has this stamp.
-pub fn note(since: Hlc) -> Result<()> {
+/// Returns the name of the note that the sequence of an own declaration was lost, and not dropped.
+pub fn lost_sequence(declared: Hlc) -> String {
+    format!("lost sequence {declared}")
+}
+
+/// Runs when own events have come back.
+pub fn note(events: &[&Event]) -> Result<()> {
+    let (definitions, work): (Vec<&Event>, Vec<_>) = events.iter().partition(|it| it.dot.stream == system_stream());
+    for event in definitions.iter().filter(|it| it.kind == SEQUENCE_DECLARED && catalog::Feature::Keys.is_installed()) {
+        catalog::set_trust_note(&lost_sequence(event.hlc), Some("true"))?;
+    }
+    let Some(since) = work.iter().map(|event| event.hlc).min() else { return Ok(()) };
+    // The events that the work has read may come back after it.
+    let mut seen = Clock::new();
+    for epoch in BTreeSet::from_iter(work.iter().map(|event| event.epoch_id())) {
+        let read = || catalog::epoch_clock(&epoch.site, epoch.run, epoch.number);
+        seen = seen.join(&spi::as_owner(|| spi::with_latest_snapshot(read))?.unwrap_or_default());
+    }
     let named = catalog::returned_work()?;
     for consumer in catalog::consumers_before(since)? {
-        if named.iter().all(|(name, _)| *name != consumer.name) && (consumer.has_moved || has_unread(&consumer)?) {
+        let is_new = named.iter().all(|(name, _)| *name != consumer.name);
+        if is_new && (consumer.has_moved || has_unread(&consumer, &seen)?) {
             catalog::set_returned_work(&consumer.name, Some(since))?;
         }
     }
     Ok(())
 }
 
-fn has_unread(consumer: &EarlierConsumer) -> Result<bool> {
+fn has_unread(consumer: &EarlierConsumer, seen: &Clock) -> Result<bool> {
     let streams = catalog::current_streams()?;
     let table = consumer.stream.as_ref().and_then(|name| streams.iter().find(|table| table.name == *name));
     let held = spi::as_owner(|| heads::clock(table, Visibility::Latest))?;
-    Ok(!held.difference(&consumer.position).is_empty())
+    let seen = seen.restrict_to_streams(|id| id != system_stream() && table.is_none_or(|table| table.stream == id));
+    Ok(!held.join(&seen).difference(&consumer.position).is_empty())
 }
 
 /// Returns the problems of the check `consumers`.
 pub fn problems() -> Result<Vec<Problem>> {
     let problem = |(name, since): (String, String)| {
-        let message = format!(
-            "Consumer \"{name}\" may do work twice: events that this site wrote from {since} on were lost and have come back, but its position has not."
-        );
         let literal = quote_literal(&name);
         let seek =
             format!("SELECT gundb.seek_consumer(name, after => position) FROM gundb.consumer WHERE name = {literal};");
-        Problem::warning(Code::ConsumerWorkReturned, message)
-            .about(name)
-            .advise("Stop it. Look for work since then that it has done twice, and revert one. Move it past the events whose work is back.")
-            .command("Moving it ends this warning. If it can stay where it is, run", seek)
+        returned_work(&name, &since).command("Moving it ends this warning. If it can stay where it is, run", seek)
     };
     Ok(catalog::returned_work()?.into_iter().map(problem).collect())
 }

@@ -3,8 +3,10 @@
 //! Must hold: they are changed and created with the rights of the tables' owner. A site creates another's sequence
 //! once, so that it can be dropped. A sequence is named by one schema at most, since a site's number is one schema's.
 
-use crate::catalog::{self, QualifiedName, SchemaSequence, Sequence};
+use crate::catalog::{self, QualifiedName, SchemaSequence, Sequence, TableDefinition};
 use crate::error::{Error, Result, state};
+use crate::log::returned_work::lost_sequence;
+use crate::log::run;
 use crate::pg::spi;
 use crate::tracking::declare::options::definitions;
 use crate::tracking::keys::default_sequences::Draw;
@@ -18,7 +20,12 @@ use gundb_core::tracked::options::{TableOptions, listed};
 use gundb_core::tracked::schema::is_skipped;
 use pgrx::pg_sys::Oid;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use uuid::Uuid;
+
+/// Name of the note with the site and the time of the last restore.
+const RESTORED: &str = "ranges skipped";
 
 /// The data of [`SEQUENCE_DECLARED`], by which a site says that it has a sequence.
 #[derive(Serialize, Deserialize)]
@@ -179,7 +186,7 @@ impl Ranged {
         let (mut had, mut of_others) = (BTreeSet::new(), BTreeMap::new());
         for definition in catalog::table_definitions(&self.schema, &[SEQUENCE_DECLARED])? {
             let Some(one) = definition.data::<Declared>() else { continue };
-            if own.contains(&definition.site) {
+            if own.contains(&definition.site) && !is_lost(&definition)? {
                 had.insert(one.name);
             } else if numbers.of(definition.site).is_some() && is_made_at_run_time(&self.options, &one.name) {
                 of_others.entry(one.name.clone()).or_insert(one);
@@ -187,6 +194,24 @@ impl Ranged {
         }
         of_others.retain(|name, _| !had.contains(name));
         Ok((had, of_others.into_values().collect()))
+    }
+
+    /// Returns true if a sequence had its range before the last restore, although the backup knew nothing of that.
+    fn has_missed_skip(&self, name: &str) -> Result<bool> {
+        let note = if catalog::Feature::Keys.is_installed() { catalog::trust_note(RESTORED)? } else { None };
+        let Some((site, at_ms)) = note.and_then(|note| serde_json::from_str::<(Uuid, u64)>(&note).ok()) else {
+            return Ok(false);
+        };
+        let names = |it: &TableDefinition| match it.kind.as_str() {
+            SEQUENCE_DECLARED => it.data::<Declared>().is_some_and(|one| one.name == name),
+            _ => it.data::<Value>().is_some_and(|data| data.to_string().contains(&Value::from(name).to_string())),
+        };
+        let definitions = catalog::table_definitions(&self.schema, &[SEQUENCE_DECLARED, SCHEMA_OPTIONS_SET])?;
+        Ok(site == run::site()?.0 && definitions.iter().any(|it| it.hlc.millis() < at_ms && names(it)))
+    }
+
+    fn skip(&self, sequence: &Sequence) -> Result<()> {
+        spi::as_table_owner(sequence.oid, || own_keys::skip(sequence, self.options.range_size() / 100))
     }
 
     fn maintain(&self) -> Result<()> {
@@ -201,6 +226,9 @@ impl Ranged {
                 continue;
             }
             sequence.confine(self.range.map(Range::block))?;
+            if self.range.is_some() && !self.confines(&sequence) && self.has_missed_skip(&sequence.name)? {
+                self.sequences()?.iter().filter(|one| one.oid == sequence.oid).try_for_each(|one| self.skip(one))?;
+            }
             let is_own = || present.iter().any(|one| one.sequence.oid == sequence.oid);
             let is_foreign = listed(&self.options.sequences).contains(&sequence.name) && !is_own();
             if !is_foreign && is_made_at_run_time(&self.options, &sequence.name) && !had.contains(&sequence.name) {
@@ -210,6 +238,11 @@ impl Ranged {
         }
         Ok(())
     }
+}
+
+/// Returns true if an own declaration has come back after a restore, without its sequence.
+fn is_lost(definition: &TableDefinition) -> Result<bool> {
+    Ok(catalog::Feature::Keys.is_installed() && catalog::trust_note(&lost_sequence(definition.hlc))?.is_some())
 }
 
 /// Creates the sequences that other sites have made, tells them of new ones, and puts all into this site's ranges.
@@ -248,6 +281,9 @@ pub fn find(sequence: Oid) -> Result<Option<Sequence>> {
 
 /// Skips one to two hundredths of the range in each sequence that is not `done`, and adds it to those.
 pub fn skip_ahead(done: &mut Vec<Oid>) -> Result<()> {
+    if catalog::Feature::Keys.is_installed() && catalog::has_peered()? {
+        catalog::set_trust_note(RESTORED, Some(&serde_json::json!([run::site()?.0, run::now_ms()]).to_string()))?;
+    }
     for ranged in Ranged::all()? {
         // The numbers that a lone site gave out after its backup are gone with their rows.
         if !catalog::has_peered()? && definitions::numbers(&ranged.schema)?.unused() < 2 {
@@ -255,7 +291,7 @@ pub fn skip_ahead(done: &mut Vec<Oid>) -> Result<()> {
         }
         for sequence in ranged.sequences()?.iter().filter(|one| ranged.confines(one)) {
             if !done.contains(&sequence.oid) {
-                spi::as_table_owner(sequence.oid, || own_keys::skip(sequence, ranged.options.range_size() / 100))?;
+                ranged.skip(sequence)?;
                 done.push(sequence.oid);
             }
         }

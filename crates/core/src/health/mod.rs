@@ -25,3 +25,15 @@ pub use problem::{Problem, Remedy, Status, Tool};
 pub(crate) const HISTORIES_WARNING_DAYS: u64 = 183;
 /// Name of the figure with the growth of all events.
 pub(crate) const DAILY_BYTES: &str = "daily_bytes";
+
+/// Returns the problem of a consumer whose work may have come back after a restore, without its position.
+pub fn returned_work(consumer: &str, since: &str) -> Problem {
+    let message = format!(
+        "Consumer \"{consumer}\" may do work twice: events that this site wrote from {since} on were lost and have \
+         come back, but its position has not."
+    );
+    Problem::warning(Code::ConsumerWorkReturned, message).about(consumer).advise(
+        "Stop it. Look for work since then that it has done twice, and revert one. Move it past the events whose work \
+         is back.",
+    )
+}

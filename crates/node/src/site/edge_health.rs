@@ -108,7 +108,7 @@ pub fn run(edge: &Edge, check: Check, peers: &Peers, now_ms: u64) -> Result<Find
             .read_keys(|keys| gundb_trust::finding(keys, &peers.couriers, &keys.log.retired()?, Tool::Shell))
             .unwrap_or_else(|error| failed(check, &error)),
         Check::Reports => edge.judge_reports()?,
-        Check::Consumers => judged(consumers(edge, now_ms)?),
+        Check::Consumers => judged(consumers(edge, now_ms)?).with_problems(check, edge.returned_work(now_ms)?),
         Check::Tables => Finding::of(check, edge.delivery_problems()?, "No shared table has a problem."),
         Check::Retention => retention::finding(edge)?,
         Check::Transfers => {

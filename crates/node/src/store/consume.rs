@@ -11,7 +11,7 @@ use crate::error::{Error, Kind, Reason, Result};
 use crate::store::Edge;
 use crate::store::page::{Selection, page};
 use crate::store::reader::Reader;
-use crate::store::transaction::StoreTransaction;
+use crate::store::transaction::{StoreTransaction, now_ms};
 
 /// Events for a consumer.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -122,9 +122,14 @@ fn store(writing: &mut StoreTransaction<'_, '_>, consumer: &str, kept: Option<&[
     Ok(())
 }
 
-/// Encodes a consumer's stream and position.
+/// Encodes a consumer's stream and position, with the present time.
 pub(super) fn write(stream: &str, position: &Clock) -> Vec<u8> {
-    json!({ "stream": stream, "position": position.to_string() }).to_string().into_bytes()
+    json!({ "stream": stream, "position": position.to_string(), "moved": now_ms() }).to_string().into_bytes()
+}
+
+/// Returns the time at which a consumer has last moved; 0 if an earlier release has moved it.
+pub(super) fn moved_ms(kept: &[u8]) -> u64 {
+    serde_json::from_slice::<Value>(kept).ok().and_then(|value| value.get("moved")?.as_u64()).unwrap_or(0)
 }
 
 /// Decodes a consumer's stream and position.

@@ -101,6 +101,9 @@ pub fn invited(peer: &str) -> String {
     format!("invited {peer}")
 }
 
+/// Start of the keys of the consumers whose work may have come back.
+pub const RETURNED_WORK: &str = "returned work ";
+
 /// Key of a note about the keys of sites.
 pub fn trust(name: &str) -> String {
     format!("trust {name}")

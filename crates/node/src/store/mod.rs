@@ -71,6 +71,7 @@ pub(crate) mod reports;
 mod reserve;
 pub(crate) mod restamp;
 mod retention;
+mod returned_work;
 mod routing;
 mod shutdown_token;
 mod signatures;

@@ -80,6 +80,32 @@ fn restored_device_that_gets_its_lost_events_back_is_no_clone() {
 }
 
 #[test]
+fn restored_device_names_the_consumer_whose_work_has_come_back() {
+    let root = TempDir::new().unwrap();
+    let (hub, (_, stick)) =
+        (Site::new(root.path(), "hub", &["tides", "alarms", "notes"]), medium(root.path(), "stick"));
+    let buoy = enrol(&hub, root.path().join("buoy"), "buoy", &stick);
+    buoy.append("notes", 1);
+    buoy.says(&["consume", "notes", "idle"]);
+    buoy.says(&["consume", "tides", "siren"]);
+    buoy.append("tides", 1);
+    let backup = copy(&buoy, "backup");
+    buoy.says(&["consume", "tides", "siren"]);
+    buoy.append("alarms", 1);
+    sync(&[&buoy, &hub, &buoy, &hub]);
+    assert_eq!(row(&buoy, "consumers")["status"], "OK");
+    // The consumer repeats its work before the first is back.
+    backup.says(&["consume", "tides", "siren"]);
+    until("the lost events are back", || {
+        sync(&[&backup, &hub]);
+        backup.says(&["--json", "read", "alarms"]).contains("Measured")
+    });
+    let problems = row(&backup, "consumers")["problems"].to_string();
+    assert!(problems.contains("consumer_work_returned") && problems.contains("siren"), "{problems}");
+    assert!(!problems.contains("idle"), "{problems}");
+}
+
+#[test]
 fn http_and_metrics_have_the_problems_and_call_no_application_a_peer() {
     let till = Till::start();
     till.app.sell("A-1", json!({"qty": "many"}));

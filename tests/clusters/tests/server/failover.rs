@@ -326,6 +326,37 @@ async fn health_names_a_consumer_whose_work_has_come_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn health_names_a_consumer_whose_input_was_lost_too() {
+    let mut firm = Firm::new(&Postgres::fifteen()).await;
+    let standby = firm.standby("standby").await;
+    standby.stop(Stop::Fast);
+    firm.shop.run(SELL).await;
+    sync(&firm.shop).await;
+    firm.hub.run(BOOK).await;
+    comes_to(&firm.shop, "SELECT total FROM counter", "100").await;
+    firm.promote(standby, Stop::Immediate, None).await;
+    let named = "SELECT concat(string_agg(subject, ' ')) FROM gundb.problem WHERE code = 'consumer_work_returned'";
+    comes_to(&firm.hub, named, "book").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sequences_whose_ranges_were_lost_skip_when_those_come_back() {
+    let mut firm = Firm::new(&Postgres::fifteen()).await;
+    firm.hub.run("CREATE SEQUENCE credit_no").await;
+    firm.shop.run("CREATE SEQUENCE credit_no").await;
+    let standby = firm.standby("standby").await;
+    standby.stop(Stop::Fast);
+    let options = r#"{"*": {"sequences": ["receipt_no", "credit_no", "year_*"]}}"#;
+    firm.hub.run(&format!("CREATE SEQUENCE year_2028; SELECT gundb.track_schema(options => '{options}')")).await;
+    comes_to(&firm.shop, "SELECT to_regclass('year_2028') IS NOT NULL", "t").await;
+    sync(&firm.shop).await;
+    firm.promote(standby, Stop::Immediate, None).await;
+    let skipped =
+        "SELECT count(*) FROM pg_sequences WHERE sequencename IN ('credit_no', 'year_2028') AND last_value > 9999";
+    comes_to(&firm.hub, skipped, "2").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn copy_of_an_invited_site_is_held_until_the_original_is_gone() {
     let [primary, offices] = [(); 2].map(|()| Cluster::start(&Postgres::fifteen(), &[]));
     let (office, region) = (site(&offices, "office").await, site(&primary, "region").await);
