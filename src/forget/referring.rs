@@ -17,9 +17,10 @@ use crate::tracking::table::declarations::own_sites;
 use crate::tracking::table::text_settings::Settings;
 use crate::tracking::table::{Part, Tracked, part};
 use gundb_core::StreamId;
-use gundb_core::forget::{Decision, Obstacle, Progress, Record, Request};
+use gundb_core::forget::{Decision, Obstacle, Progress, Record, Request, restored_ms};
 use gundb_core::log::Log;
 use gundb_core::members::DECLARED;
+use gundb_core::stream_name::group_of;
 use pgrx::pg_sys::Oid;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -45,12 +46,28 @@ pub fn add_obstacles(log: &DatabaseLog, stream: &StreamTable, requests: &mut [Re
             tables.entry(key).or_insert_with(|| BTreeSet::from(["gundb.forget_reference".to_owned()]));
         }
     }
-    for request in requests.iter_mut().filter(|request| request.first.dot.stream == stream.stream) {
-        if let Some(tables) = request.first.key.as_ref().and_then(|key| tables.get(key)) {
-            request.obstacle = Some(Obstacle::Tables(tables.iter().cloned().collect()));
+    for at in 0..requests.len() {
+        let first = &requests[at].first;
+        if let Some(tables) = first.key.as_ref().and_then(|key| tables.get(key))
+            && first.dot.stream == stream.stream
+            && !is_undone_elsewhere(first, requests)?
+        {
+            requests[at].obstacle = Some(Obstacle::Tables(tables.iter().cloned().collect()));
         }
     }
     Ok(())
+}
+
+/// Returns true if an order's call was undone in another scope, whose rows are then meant to be there.
+fn is_undone_elsewhere(order: &Record, all: &[Request]) -> Result<bool> {
+    let call = order.with.unwrap_or(order.request);
+    let mut others = all.iter().filter(|it| it.belongs_to(call) && it.first.dot.stream != order.dot.stream).peekable();
+    if others.peek().is_none() {
+        return Ok(false);
+    }
+    let log = DatabaseLog::for_reading()?;
+    let is_scope = log.table(order.dot.stream).is_some_and(|stream| group_of(&stream.name).is_some());
+    Ok(is_scope && log.reading(|| restored_ms(&log, others))?.is_some())
 }
 
 /// Deletes the noted values of rows whose content is destroyed, unless other rows refer to them. The stream is locked.

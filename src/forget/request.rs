@@ -207,7 +207,11 @@ sql_function! {
                 return forget::decide(log, request, Decision::Approve);
             }
             let cut = keyring::read(|keys| cut_to_restore(keys.log()?, &table.name, request))?;
+            let doubt = forget::lost_concurrency(log, request)?;
             let events = forget::restore_under(log, request, cut.as_ref())?;
+            if let Some(doubt) = doubt.filter(|_| !events.is_empty()) {
+                warning_with_hint(doubt, "Append an event that gives them the right values.")?;
+            }
             count += events.len();
             tracking::merge::refresh(&table.name, events.iter().filter_map(|event| event.key.clone()), None)
         })?;

@@ -76,7 +76,8 @@ impl Scope<'_> {
         }
         // The orders would go with the stream, and other sites would keep the content.
         let mut orders = catalog::order_records(None)?;
-        orders.retain(|order| lanes.covers(&order.dot) && !safe.covers(&order.dot));
+        // The answer to a recall only repeats what its author has.
+        orders.retain(|order| lanes.covers(&order.dot) && !safe.covers(&order.dot) && order.recalled_by.is_none());
         if !orders.is_empty() && catalog::has_peered()? {
             let orders = format!("{} to forget", quantity(orders.len() as u64, "order"));
             return refuse(orders, "Exchange the scope once more.");

@@ -74,9 +74,15 @@ impl Concerned {
         let is_of_other =
             |event: &&Event| event.dot.site != suspect && !is_order(event) && !trusted.contains(&event.id);
         // Two sites may have appended one id, as after a retry. Each can speak for its own copy.
-        let of_author = |event: &Event, other: &Record| other.dot.site == event.dot.site && other.keep == record.keep;
-        let is_agreed =
-            |event: &Event| self.named_by(&request.records, |other| of_author(event, other)).contains(&event.id);
+        // For any other event its author's word is worth nothing: it may have got the order through a trusted relay.
+        let of_suspect = BTreeSet::from_iter(self.events.iter().filter(|it| it.dot.site == suspect).map(|it| it.id));
+        let mut by_author = BTreeMap::new();
+        let is_agreed = |event: &Event| {
+            let is_of_author = |other: &Record| other.dot.site == event.dot.site && other.keep == record.keep;
+            let named =
+                by_author.entry(event.dot.site).or_insert_with(|| self.named_by(&request.records, is_of_author));
+            of_suspect.contains(&event.id) && named.contains(&event.id)
+        };
         (!self.originals.values().filter(is_of_other).all(is_agreed)).then_some(Progress::Untrusted)
     }
 

@@ -57,7 +57,7 @@ pub use other_keys::{OtherKey, former_keys, later_key};
 pub use outline::{has_outline, is_blank, outline};
 pub use recall::{Recall, Unanswered};
 pub use request::{EVENTS_MAX, ForgetError, Forgotten, Orders, Target, decide, forget, requests_of};
-pub use restored::{restore, restore_under, restored_id};
+pub use restored::{lost_concurrency, restore, restore_under, restored_id, restored_ms};
 pub(crate) use stragglers::straggler_dots;
 pub use upkeep::{UpkeepInput, run_due};
 

@@ -7,15 +7,20 @@ use uuid::Uuid;
 
 use super::content::{object, without};
 use super::request::named_by;
-use super::{Decision, ForgetError, HASH, LogMut, Request, decide, is_shortened, originals_of, requests};
+use super::{Decision, ForgetError, HASH, LogMut, Request, decide, has_seen, is_shortened, originals_of, requests};
 use crate::fold::{REVERTED, revert_id, reverts_of};
 use crate::log::{Log, NewEvent};
-use crate::tracked::{CARRIED, Cut, LATE};
-use crate::{Event, Json, StreamId};
+use crate::tracked::{CARRIED, Cut, LATE, PAIRED, other_half};
+use crate::{Epoch, Event, Json, StreamId};
 
 /// Returns the id under which [`restore`] appends the content of an event again.
 pub fn restored_id(id: &Uuid) -> Uuid {
     Uuid::new_v5(id, b"restored")
+}
+
+/// Like [`restored_id`] for a half of a move, so that the copies of both halves lead to each other too.
+fn restored_half(id: &Uuid) -> Uuid {
+    if id.as_u128() % 2 == 0 { restored_id(id) } else { other_half(&restored_id(&other_half(id))) }
 }
 
 /// Appends the originals of a request's events as new events, and reverts the shortened ones, so that kept values count
@@ -54,7 +59,8 @@ pub fn restore_under<L: LogMut<Error: From<ForgetError>>>(
     let is_held = |id: &Uuid| log.events_of_ids(stream, &BTreeSet::from([*id])).map(|events| !events.is_empty());
     let (mut anew, mut reverts, mut done, mut obstacle) = (Vec::new(), Vec::new(), BTreeSet::new(), None);
     for Event { id, kind, key, data, meta, .. } in originals {
-        let (held, new_id) = (reverts_of(&id, is_held)?, restored_id(&id));
+        let new_id = if object(&meta).get(PAIRED).is_some() { restored_half(&id) } else { restored_id(&id) };
+        let held = reverts_of(&id, is_held)?;
         if kind == REVERTED || kind == CARRIED || !done.insert(id) {
             continue;
         }
@@ -82,12 +88,33 @@ pub fn restore_under<L: LogMut<Error: From<ForgetError>>>(
     Ok(anew)
 }
 
+/// Returns a warning if a request has concurrent events of one key. Their copies are successive, as one site writes
+/// them.
+pub fn lost_concurrency<L: Log>(log: &L, request: &Request) -> Result<Option<String>, L::Error> {
+    let mut originals = Vec::from_iter(originals_of(log, &named_by(log, &request.records)?)?.into_values());
+    originals.retain(|event| event.kind != REVERTED && event.kind != CARRIED);
+    originals.sort_by(Event::cmp_total);
+    let (mut ids, mut last_of) = (BTreeSet::new(), BTreeMap::new());
+    for event in originals.iter().filter(|event| ids.insert(event.id)) {
+        let Some(earlier) = last_of.insert(&event.key, event) else { continue };
+        let epoch = Epoch { site: event.dot.site, run: event.dot.lane.run(), number: event.epoch };
+        if !has_seen(event, &log.epoch_clock(&epoch)?.unwrap_or_default(), &earlier.dot, earlier.hlc) {
+            return Ok(Some(format!(
+                "events {} and {} were concurrent, but their copies follow each other; the later one now replaces \
+                 the other in sets, flags, multi-values and deletes, so check their rows",
+                earlier.id, event.id
+            )));
+        }
+    }
+    Ok(None)
+}
+
 fn revert_of(id: &Uuid, key: Option<String>) -> NewEvent {
     let meta = format!(r#"{{"reverts": ["{id}"]}}"#);
     NewEvent { id: revert_id(id), kind: REVERTED.to_owned(), key, data: "{}".to_owned(), meta }
 }
 
-/// Returns the time of a restore of any of these requests, at any site. Looks up one id for each forgotten event.
+/// Returns the time of a restore of any of these requests, at any site. Looks up the copy of each forgotten event.
 pub fn restored_ms<'a, L: Log>(
     log: &L,
     requests: impl IntoIterator<Item = &'a Request>,
@@ -100,7 +127,11 @@ pub fn restored_ms<'a, L: Log>(
         let named: BTreeSet<_> = parts.iter().flatten().collect();
         for ids in &parts {
             // A request that follows a restored one names the originals and their copies.
-            let ids = ids.iter().map(restored_id).filter(|id| !named.contains(id)).collect();
+            let ids = ids
+                .iter()
+                .flat_map(|id| [restored_id(id), restored_half(id)])
+                .filter(|id| !named.contains(id))
+                .collect();
             let copies = log.events_of_ids(first.dot.stream, &ids)?;
             let counting = copies.iter().filter(|copy| copy.hlc > first.hlc || !is_shortened(copy));
             if let Some(hlc) = counting.map(|copy| copy.hlc).min() {

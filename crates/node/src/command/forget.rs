@@ -85,7 +85,8 @@ impl Forgotten {
             Some(Action::Approve(Order { id })) => context.run_task(Task::Decide { id, decision: Decision::Approve }),
             Some(Action::After { time }) => context.run_task(Task::SetForgetAfter { time }),
             Some(Action::Restore(Order { id })) => {
-                let events: u64 = context.run_task(Task::Restore { id })?;
+                let (events, warnings): (u64, Vec<String>) = context.run_task(Task::Restore { id })?;
+                warnings.iter().for_each(|warning| context.warn(warning));
                 context.out.tell(json!({ "events": events }), format!("{} appended anew", quantity(events, "event")))
             }
             Some(Action::Receipt(Order { id })) => list(context, &RECEIPT_COLUMNS, |site| site.receipt(id)),

@@ -22,7 +22,7 @@ pub fn run(edge: &Edge, task: Task) -> Result<Value> {
             json!(forget(edge, &stream, &Target::of(key.as_deref(), ids)?, &keep)?)
         }
         Task::Decide { id, decision } => json!(edge.decide_forgetting(id, decision)?),
-        Task::Restore { id } => json!(edge.restore_forgotten(id)?),
+        Task::Restore { id } => json!(edge.restore_with_warnings(id)?),
         Task::SetForgetAfter { time } => json!(edge.set_forget_after(time)?),
         Task::Acknowledge => json!(edge.acknowledge()?),
         Task::SetRetention { new } => {

@@ -23,7 +23,7 @@ pub enum Task {
     Forget { stream: String, key: Option<String>, ids: Vec<Uuid>, keep: Vec<String> },
     /// Stops or approves an order to forget.
     Decide { id: Uuid, decision: Decision },
-    /// Appends the content of an order anew. Returns the number of events.
+    /// Appends the content of an order anew. Returns a pair: the number of events, and the warnings.
     Restore { id: Uuid },
     /// Sets the time between the arrival of an order and the destruction of the content.
     SetForgetAfter { time: Duration },

@@ -71,6 +71,31 @@ fn devices_that_hold_one_late_id_need_no_approval() {
 }
 
 #[test]
+fn order_of_a_device_stays_stopped_although_a_site_behind_its_peer_repeats_it() {
+    let root = TempDir::new().unwrap();
+    let [hub, clinic] = ["hub", "clinic"].map(|name| Site::new(root.path(), name, &["moves"]));
+    hub.says(&["append", "moves", "Sold", "--key", "c7", "--data", r#"{"name": "Ann"}"#]);
+    carry(&hub, &clinic);
+    let (_, stick) = medium(root.path(), "stick");
+    let code = clinic.says(&["invite", "tablet", "--address", &stick]);
+    sync(&[&clinic]);
+    let tablet = Site { directory: root.path().join("tablet") };
+    tablet.says(&["join", code.trim(), "--address", &stick]);
+    sync(&[&clinic, &tablet].repeat(2));
+    let order = tablet.says(&["forget", "moves", "--key", "c7"]).split_whitespace().last().unwrap().to_owned();
+    sync(&[&tablet, &clinic]);
+    for site in [&hub, &clinic] {
+        site.says(&["forgotten", "after", "0s"]);
+    }
+    carry(&clinic, &hub);
+    carry(&hub, &clinic);
+    assert!(health(&clinic).contains("CRITICAL"), "{}", health(&clinic));
+    clinic.says(&["forgotten", "restore", &order]);
+    carry(&clinic, &hub);
+    assert!(hub.says(&["read", "moves"]).contains("Ann"));
+}
+
+#[test]
 fn revert_of_a_late_event_is_forgotten_with_it() {
     let root = TempDir::new().unwrap();
     let [van, till] = ["van", "till"].map(|name| Site::new(root.path(), name, &["moves"]));
@@ -103,6 +128,24 @@ fn restore_follows_a_revert_that_comes_late() {
     assert!(health(&van).contains("not with all events"), "{}", health(&van));
     van.says(&["forgotten", "restore", &order]);
     assert_eq!(van.says(&["--json", "view", "show", "sold"]).trim(), r#"{"n": 1}"#);
+}
+
+#[test]
+fn restore_warns_if_it_makes_concurrent_events_successive() {
+    for is_concurrent in [true, false] {
+        let root = TempDir::new().unwrap();
+        let [van, till] = ["van", "till"].map(|name| Site::new(root.path(), name, &["moves"]));
+        van.says(&["append", "moves", "Sold", "--key", "c7", "--id", ID]);
+        if !is_concurrent {
+            carry(&van, &till);
+        }
+        till.says(&["append", "moves", "Sold", "--key", "c7"]);
+        till.says(&["append", "moves", "Sold", "--key", "c7"]);
+        carry(&van, &till);
+        let order = till.says(&["forget", "moves", "--key", "c7"]).split_whitespace().last().unwrap().to_owned();
+        let said = String::from_utf8(till.run(&["forgotten", "restore", &order]).stderr).unwrap();
+        assert_eq!(said.contains(ID) && said.contains("were concurrent"), is_concurrent, "{said}");
+    }
 }
 
 #[test]

@@ -5,7 +5,7 @@ use super::browser::button;
 use super::console::log_in_at;
 use super::world::has;
 use crate::retention::{SETTINGS, dial, site};
-use crate::scripted::until;
+use crate::scripted::{eventually, until};
 use crate::trust::{dump, link, until_says};
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres, Session};
@@ -161,6 +161,25 @@ async fn move_arrives_whole_and_a_withdrawn_scope_can_be_dropped() {
 
     both.run("SELECT gundb.alter_peer('hub', pull => '{*}'), gundb.create_stream('scope/south')").await;
     until_says(&both, SALES, "[n:south:1 secret:north:5]").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn withdrawn_scope_can_be_dropped_after_a_recall() {
+    let firm = Firm::new(SCOPES).await;
+    let (hub, both) = (&firm.hub, firm.shop("district", "north,south").await);
+    until_says(&both, LINES, "secret line").await;
+    hub.run("SELECT gundb.grant_scope('district', 'south', withdraw => true)").await;
+    until_says(&both, PROBLEMS, "No peer sends scope/south").await;
+    hub.run("SELECT FROM gundb.forget_all('secret', '{sale}')").await;
+    eventually(async || {
+        for site in [hub, &both] {
+            site.run("SELECT gundb.acknowledge()").await;
+            both.run("SELECT gundb.sync_now('hub')").await;
+        }
+        Some(both.value(LINES).await).filter(|lines| lines.contains("secret"))
+    })
+    .await;
+    both.run("SELECT gundb.drop_stream('scope/south')").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

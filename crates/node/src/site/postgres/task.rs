@@ -29,7 +29,8 @@ pub fn run(connection: &Connection, task: Task) -> Result<serde_json::Value> {
             call(statement, &[Value::Text(&id.to_string())])
         }
         Task::Restore { id } => {
-            number("SELECT gundb.restore_forgotten($1::uuid)::text", &[Value::Text(&id.to_string())])
+            let events = number("SELECT gundb.restore_forgotten($1::uuid)::text", &[Value::Text(&id.to_string())])?;
+            Ok(json!((events, connection.warnings())))
         }
         Task::SetForgetAfter { time } => {
             let hint = format!("ALTER SYSTEM SET gundb.forget_after = '{}s'; SELECT pg_reload_conf();", time.as_secs());

@@ -59,14 +59,21 @@ impl Edge {
 
     /// Appends the content of an order anew. Returns the number of new events.
     pub fn restore_forgotten(&self, id: Uuid) -> Result<u64> {
+        self.restore_with_warnings(id).map(|(count, _)| count)
+    }
+
+    pub(crate) fn restore_with_warnings(&self, id: Uuid) -> Result<(u64, Vec<String>)> {
         self.writer.call(true, move |writing| {
-            let mut count = 0;
+            let (mut count, mut warnings) = (0, Vec::new());
             for request in &steered(writing, id)? {
                 let stream = writing.state.definitions.name(request.first.dot.stream).unwrap_or_default();
                 let cut = cut_to_restore(writing, stream, request)?;
-                count += forget::restore_under(writing, request, cut.as_ref())?.len() as u64;
+                let doubt = forget::lost_concurrency(writing, request)?;
+                let events = forget::restore_under(writing, request, cut.as_ref())?;
+                warnings.extend(doubt.filter(|_| !events.is_empty()));
+                count += events.len() as u64;
             }
-            Ok(count)
+            Ok((count, warnings))
         })
     }
 
