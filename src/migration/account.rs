@@ -16,7 +16,6 @@ use crate::tracking::table::text_settings::Settings;
 use gundb_core::SiteId;
 use gundb_core::migration::objects::{self, Fact, ObjectChanges, Objects, PART, agree, whole_of};
 use gundb_core::migration::{Position, ancestors};
-use pgrx::pg_sys::Oid;
 use serde::{Deserialize, Serialize};
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -223,16 +222,6 @@ pub fn share_named(statements: &[String]) -> Result<()> {
     let Some(Local(local)) = Local::read()? else { return Ok(()) };
     let rest = BTreeSet::from_iter(local.iter().filter(|name| !objects::is_named_in(name, statements)).cloned());
     if rest == local { Ok(()) } else { Local(rest).write() }
-}
-
-/// Returns the untracked tables that the author has created for itself alone.
-pub fn local_tables() -> Result<Vec<Oid>> {
-    let (Local(local), mut tables) = (Local::read()?.unwrap_or_default(), Vec::new());
-    for table in if local.is_empty() { Vec::new() } else { catalog::shaped_tables()? } {
-        let facts = catalog::relation_facts(table.oid)?;
-        tables.extend(facts.filter(|facts| !facts.is_tracked && local.contains(&facts.object)).map(|_| table.oid));
-    }
-    Ok(tables)
 }
 
 /// Returns the statements that remove the author's local indexes, views and functions from a site that has its dump.

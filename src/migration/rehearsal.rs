@@ -101,9 +101,10 @@ pub fn run(part: &mut Part, lines: &[usize]) -> Result<()> {
     Ok(())
 }
 
-/// Tracks the schemas that are shared whole, except for those `old` tables that the author has made for itself.
+/// Tracks the schemas that are shared whole, except for the `old` tables. One that is not tracked may be private.
 fn track_new_tables(old: &HashSet<Oid>) -> Result<()> {
-    let local = account::local_tables()?.into_iter().filter(|table| old.contains(table)).collect();
+    let tracked = HashSet::<Oid>::from_iter(catalog::tracked_tables()?.into_iter().map(|(table, _)| table));
+    let local = old.difference(&tracked).copied().collect();
     transaction::with(|t| t.step.get_or_insert_default().left_untracked = local);
     for (schema, _) in Role::read()?.shared_schemas()? {
         for refusal in catalog::track_whole_schema(schema)? {

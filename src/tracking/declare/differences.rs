@@ -5,9 +5,11 @@ use crate::catalog::{self, RowEvent};
 use crate::error::Result;
 use crate::pg::scan::Visibility;
 use crate::pg::spi;
+use crate::state::step::{self, Runner};
 use crate::state::stream;
 use crate::tracking::capture::all_rows::{each, with_relation};
 use crate::tracking::declare::begin::Snapshot;
+use crate::tracking::merge::made_up;
 use crate::tracking::partitions::placement::is_hidden;
 use crate::tracking::past::histories::{
     Histories, History, each_history, incomplete, incomplete_scope, with_histories,
@@ -146,7 +148,9 @@ pub fn write_unspoken(
         if data.is_some() {
             written.entry(content.tracked.part.clone()).or_default().push(key.to_owned());
         }
-        Ok(data.map(|data| RowEvent::new(UPDATED, key.to_owned(), data)))
+        // Other sites may have given the row a value long ago, whose event waits for this step.
+        let id = made_up::next_id(history).filter(|_| step::running() == Some(Runner::Follower));
+        Ok(data.map(|data| RowEvent { id, ..RowEvent::new(UPDATED, key.to_owned(), data) }))
     })?;
     Ok(written)
 }

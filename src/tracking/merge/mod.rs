@@ -29,7 +29,7 @@ mod holders;
 mod informed;
 mod input;
 mod job;
-mod made_up;
+pub mod made_up;
 mod new_event;
 mod numbers;
 mod own_values;

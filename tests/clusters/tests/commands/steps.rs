@@ -90,6 +90,37 @@ async fn later_rows_of_other_tables_neither_mislead_a_script_nor_stop_a_step() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn late_follower_keeps_the_value_that_a_default_has_given_elsewhere() {
+    let pair = recording().await;
+    let Pair { hub, north, .. } = &pair;
+    pair.cut().await;
+    north.run("INSERT INTO product (name, price) VALUES ('own', 5)").await;
+    hub.run("ALTER TABLE product ADD code uuid NOT NULL DEFAULT gen_random_uuid()").await;
+    pair.heal().await;
+    pair.until_north("1 done").await;
+    until(north, "SELECT gundb.sync_now('hub')").await;
+    let code = "SELECT code FROM product WHERE name = 'own'";
+    let earliest = "SELECT data->>'code' FROM tracked.product
+                     WHERE data ? 'code' AND key = (SELECT id::text FROM product WHERE name = 'own') ORDER BY hlc LIMIT 1";
+    hub.run("RESET ROLE").await;
+    let earliest = hub.value(earliest).await;
+    for site in [hub, north] {
+        until_says(site, code, &earliest).await;
+    }
+    assert_eq!(hub.number("SELECT count(*) FROM gundb.table_conflicts('product')").await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn script_tracks_only_its_own_tables() {
+    let pair = recording().await;
+    pair.hub.run("CREATE TABLE secret (id int PRIMARY KEY); SELECT gundb.track_schema(skip => '{secret}')").await;
+    pair.migrate("ALTER TABLE secret RENAME TO credential").await;
+    pair.migrate("CREATE TABLE other (id int PRIMARY KEY)").await;
+    let tracked = "SELECT string_agg(stream, ' ') FROM gundb.tracked_table WHERE stream IN ('credential', 'other')";
+    assert_eq!(pair.hub.value(tracked).await, "other");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn write_that_a_step_had_not_seen_is_converted_or_warns() {
     let pair = recording().await;
     let Pair { hub, north, .. } = &pair;
