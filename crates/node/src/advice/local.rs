@@ -13,8 +13,8 @@ use crate::advice::schema::{Schema, Table};
 
 pub fn proposals(schema: &Schema) -> Vec<Proposal> {
     let refers = |child: &Table, parent: &Table| {
-        child.name != parent.name
-            && child.columns.iter().any(|it| it.parent.as_ref().is_some_and(|it| it.0 == parent.name))
+        let has_foreign_key = child.columns.iter().any(|it| it.parent.as_ref().is_some_and(|it| it.0 == parent.name));
+        child.name != parent.name && (has_foreign_key || is_part(child, parent))
     };
     let candidates = Vec::from_iter(schema.tables.iter().filter_map(|table| Some((table, why(table)?))));
     let (mut proposals, mut done) = (Vec::new(), BTreeSet::new());
@@ -42,6 +42,13 @@ pub fn proposals(schema: &Schema) -> Vec<Proposal> {
         proposals.push(proposal);
     }
     proposals
+}
+
+/// Returns true if a table goes on from another in name and key, as `session_attribute` does from `session`.
+fn is_part(child: &Table, parent: &Table) -> bool {
+    child.snake_name.starts_with(&format!("{}_", parent.snake_name))
+        && (1..child.key.len()).contains(&parent.key.len())
+        && child.key.starts_with(&parent.key)
 }
 
 fn is_short_lived(table: &Table) -> bool {

@@ -93,6 +93,10 @@ impl Share {
         let lacking = profile.keep_to(&self.schema, |name| tables.iter().any(|table| table.name == name))?;
         let patterns = profile.skip.as_deref().and_then(|skip| Filter::parse(skip).ok()).unwrap_or_default();
         let untracked = Vec::from_iter(tables.iter().filter(|it| it.is_tracked && is_skipped(&patterns, &it.name)));
+        let remedy = "SELECT pg_catalog.format('SELECT gundb.drop_stream(%L);', stream) FROM gundb.tracked_table
+                       WHERE \"table\" = $1::regclass";
+        let remedies = untracked.iter().map(|table| connection.value(remedy, &[Value::Text(&table.label)]));
+        let remedies = remedies.collect::<Result<Vec<String>>>()?;
         let statement = "SELECT \"table\"::text, result, why, fix
                            FROM gundb.track_schema($1, $2, $3::boolean, theirs => $4::boolean, options => $5::jsonb)";
         let [dry_run, theirs, options] =
@@ -116,9 +120,13 @@ impl Share {
             context.warn(&format!("the schema lacks these tables of the profile: {}", lacking.join(", ")));
         }
         let verb = if self.dry_run { "would be" } else { "is" };
-        untracked.iter().for_each(|it| {
-            context.warn(&format!("table {} {verb} no longer tracked, since the profile skips it", it.label))
-        });
+        for (table, remedy) in untracked.iter().zip(remedies) {
+            context.warn(&format!(
+                "table {} {verb} no longer tracked, since the profile skips it; its history, with the rows so far, \
+                 still goes to other sites until you run {remedy}",
+                table.label
+            ));
+        }
         self.warn_of_answers(context, connection, &profile)?;
         if rows.iter().any(|row| row.get(1).is_some_and(|result| result == "tracked")) {
             warn_of_lasting(context, &profile);

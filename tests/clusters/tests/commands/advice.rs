@@ -428,3 +428,24 @@ async fn lines_get_the_home_of_their_document_and_a_row_for_a_pair_may_go() {
         json!({"bill_lines": {"home": {"by": "bill"}}})
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn table_is_skipped_without_its_history_and_never_without_its_parts() {
+    let (server, directory) = (Cluster::start(&Postgres::fifteen(), &[]), tempfile::tempdir().unwrap());
+    let (a, store) = (site(&server, "a").await, Store { at: url(server.home(), "postgres", "a") });
+    a.run(
+        "CREATE TABLE mail_queue (id serial PRIMARY KEY); CREATE TABLE session (sid text PRIMARY KEY);
+         CREATE TABLE session_attribute (sid text, name text, value text, PRIMARY KEY (sid, name))",
+    )
+    .await;
+    store.says(&["table", "share", "public"]);
+    a.run("INSERT INTO mail_queue DEFAULT VALUES").await;
+    assert_eq!(subjects(&advice(&store)), ["mail_queue"]);
+    let profile = directory.path().join("profile.json");
+    std::fs::write(&profile, json!({"skip": ["mail_queue"]}).to_string()).unwrap();
+    let said = store.run(&["table", "share", "public", "--profile", profile.to_str().unwrap()], "").stderr;
+    let said = String::from_utf8(said).unwrap();
+    a.run(said.split_once("until you run ").and_then(|(_, rest)| rest.lines().next()).expect(&said)).await;
+    assert_eq!(a.number("SELECT count(*) FROM gundb.stream WHERE name = 'mail_queue'").await, 0);
+    until(&a, "SELECT status = 'OK' FROM gundb.check_health('tables')").await;
+}
