@@ -16,7 +16,7 @@ use crate::tracking::table::{self, Tracked};
 use gundb_core::health::{Code, Problem};
 use gundb_core::quantity;
 use gundb_core::tracked::names::{is_counter, is_named_like_choice};
-use gundb_core::tracked::{Change, Doubt, Loss};
+use gundb_core::tracked::{Action, Change, Doubt, Loss};
 use pgrx::pg_sys::AccessShareLock;
 
 /// Maximum rows of a problem for which it has commands.
@@ -182,7 +182,7 @@ fn repetitions(histories: &Histories, key: &str, loss: &Loss) -> Result<Vec<Stri
     let (tracked, mut lost) = (histories.tracked, Vec::<(Change, Change)>::new());
     each_loss(histories, key, loss, |one| lost.push((one.winner.clone(), one.other.clone())))?;
     let mut all = Vec::new();
-    for (delete, change) in lost {
+    for (delete, change) in lost.into_iter().filter(|(_, change)| change.action != Action::Revert) {
         let Some(place) = trail::row_after(tracked, key, &delete)? else { continue };
         let Some(write) = change.write() else {
             all.push(format!("DELETE FROM {} WHERE {};", catalog::quoted_table(tracked.table)?, condition(&place)?));

@@ -8,7 +8,7 @@ use crate::tracking::capture::moves::trail;
 use crate::tracking::past::histories::{Histories, History};
 use crate::tracking::table::Tracked;
 use gundb_core::tracked::{Change, ConflictKind, Loss, RowConflict, is_named_like_amount};
-use pgrx::pg_sys::{FLOAT4OID, FLOAT8OID, INT2OID, INT4OID, INT8OID, NUMERICOID};
+use pgrx::pg_sys::{FLOAT4OID, FLOAT8OID, INT2OID, INT4OID, INT8OID, INTERVALOID, MONEYOID, NUMERICOID};
 
 /// A conflict, and the loss that it is.
 pub type Listed<'h> = (RowConflict<'h>, Option<Loss>);
@@ -68,7 +68,7 @@ pub fn add<'h>(histories: &'h Histories, key: &str, history: &'h History, all: &
 /// Returns true if a property is that of a number which applications may add to, and which is no sum.
 fn is_amount(tracked: &Tracked, property: &str) -> bool {
     tracked.value_columns().find(|column| column.property == property).is_some_and(|column| {
-        [INT2OID, INT4OID, INT8OID, NUMERICOID, FLOAT4OID, FLOAT8OID].contains(&column.base.0)
+        [INT2OID, INT4OID, INT8OID, NUMERICOID, FLOAT4OID, FLOAT8OID, MONEYOID, INTERVALOID].contains(&column.base.0)
             && !(column.is_sum || column.is_series || tracked.is_quiet(&column.declared))
             && is_named_like_amount(&column.name)
             && !tracked.references().contains(&column.place)

@@ -78,6 +78,7 @@ impl<'c, C: Causality> History<'c, C> {
         let is_listed = |one: &&RowConflict<'_>| overwritten.iter().any(|o| o.other.id == one.other.id && is_real(o));
         let mut conflicts: Vec<_> = overwritten.iter().filter(is_listed).cloned().collect();
         conflicts.extend(self.deleted(&fold));
+        conflicts.extend(self.missed_reverts(&fold));
         conflicts.extend(self.clashes(&fold));
         conflicts.extend(self.doubled(&fold));
         self.unclosed(&fold, conflicts)
@@ -162,22 +163,21 @@ impl<'c, C: Causality> History<'c, C> {
     fn changes_number<'a>(&'a self, fold: &Fold<'a, 'c, C>, column: &'a str, cell: &Cell<'a>) -> bool {
         let update = cell.change;
         let (Action::Update(_), Some(after)) = (&update.action, number(&cell.value())) else { return false };
-        self.number_before(fold, column, update).is_some_and(|before| before != after)
+        self.value_before(fold, column, update).and_then(|before| number(&before)).is_some_and(|before| before != after)
     }
 
-    /// Returns the number that a column had for the author of an update, if that is known.
-    pub(super) fn number_before<'a>(
+    /// Returns the value that a column had for the author of an update, if that is known.
+    pub(super) fn value_before<'a>(
         &'a self,
         fold: &Fold<'a, 'c, C>,
         column: &'a str,
         update: &Change,
-    ) -> Option<Decimal> {
+    ) -> Option<Cow<'a, Json>> {
         let earlier = self.changes.split_at(self.changes.partition_point(|change| change.mark < update.mark)).0;
         let before = (earlier.iter().rev().filter(|change| fold.counts(change)))
             .filter_map(|change| fold.cell(change, column, change.write()?.value(column)?))
             .find(|earlier| update.knew_of(earlier.change, self.causality));
-        let before = before.map(|earlier| earlier.value()).or(self.first.get(column).map(Cow::Borrowed))?;
-        number(&before)
+        before.map(|earlier| earlier.value()).or(self.first.get(column).map(Cow::Borrowed))
     }
 
     /// Returns the amounts with which earlier living inserts have begun a sum that the last one has begun too.

@@ -103,8 +103,10 @@ impl<'c, C: Causality> History<'c, C> {
             let values = change.write().into_iter().flat_map(|write| &write.values);
             for (column, value) in values.filter(|(column, _)| is_amount(column)) {
                 let value_of = |one: &Change| one.write().and_then(|write| write.value(column)).cloned();
-                let before = |one: &Change| self.number_before(&fold, column, one);
-                let differs = |one: &Change| before(one).is_some_and(|before| Some(before) != number(value));
+                // Money and intervals are texts.
+                let is_same = |it: &Json| it == value || number(it).is_some_and(|it| Some(it) == number(value));
+                let before = |one: &Change| self.value_before(&fold, column, one).filter(|it| **it != Json::Null);
+                let differs = |one: &Change| before(one).is_some_and(|before| !is_same(&before));
                 let is_lost =
                     |other: &Change| value_of(other).as_ref() != Some(value) || differs(other) && differs(change);
                 let earlier = written.entry(column).or_default();
@@ -117,8 +119,8 @@ impl<'c, C: Causality> History<'c, C> {
                     other,
                     other_value: value_of(other).unwrap_or(Json::Null),
                 }));
-                let is_repeated = || is_tied(column) && before(change) == number(value);
-                if number(value).is_some() && !is_time(column, value, change) && !is_repeated() {
+                let is_repeated = || is_tied(column) && before(change).is_some_and(|before| is_same(&before));
+                if *value != Json::Null && !is_time(column, value, change) && !is_repeated() {
                     earlier.push(change);
                 }
             }
@@ -159,6 +161,7 @@ impl<'c, C: Causality> History<'c, C> {
 
     /// Returns, as overlaps, the doubts of steps, and the updates that are concurrent with a step's change.
     /// Such an update is none if the step's last change of the row has seen it, since that is the one that shows.
+    /// So are the additions of one step at two sites.
     /// Times, and columns of which `is_quiet` holds, do not count.
     pub fn beside_steps(&self, is_quiet: impl Fn(&str) -> bool) -> Vec<(RowConflict<'_>, Loss)> {
         if self.changes.iter().all(|change| change.step.is_none()) {
@@ -185,6 +188,12 @@ impl<'c, C: Causality> History<'c, C> {
             found.extend(
                 writes.iter().filter(is_missed).map(|write| RowConflict::of_whole(ConflictKind::Overlap, step, write)),
             );
+        }
+        let adds = |step: &&&Change| step.write().is_some_and(|it| it.amounts.iter().any(|it| !is_quiet(&it.0)));
+        let adding = Vec::from_iter(steps.iter().filter(adds).filter(|_| !is_gone));
+        for (at, later) in adding.iter().enumerate() {
+            let repeated = adding.iter().take(at).filter(|it| it.step == later.step && !knew(later, it));
+            found.extend(repeated.map(|earlier| RowConflict::of_whole(ConflictKind::Overlap, later, earlier)));
         }
         let doubts =
             self.changes.iter().filter(|change| change.doubt.is_some() && !is_gone && !fold.is_reverted(change));

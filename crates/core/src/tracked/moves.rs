@@ -2,6 +2,8 @@
 //!
 //! Invariant: no row depends on what is read here, so sites that know nothing of moves show the same rows.
 
+use std::collections::BTreeMap;
+
 use uuid::Uuid;
 
 use super::change::{Action, Change, text};
@@ -12,6 +14,7 @@ use super::row::{Fold, number};
 use super::{BECAME, MOVED};
 use crate::decimal::Decimal;
 use crate::fold::{Causality, revert_id};
+use crate::json::Json;
 use crate::path::{Document, PathSegment};
 
 /// The way in which a deleted row goes on.
@@ -59,6 +62,32 @@ impl<'c, C: Causality> History<'c, C> {
             let others = moves.take_unknown(change, &knew, |_| true);
             found.extend(others.into_iter().map(|other| RowConflict::of_whole(ConflictKind::Overlap, change, other)));
             moves.push(change);
+        }
+        found
+    }
+
+    /// Returns the reverts that a move had not seen, and that therefore have not reached the row at its new place.
+    pub(super) fn missed_reverts<'a>(&'a self, fold: &Fold<'a, 'c, C>) -> Vec<RowConflict<'a>> {
+        let reverts = self.changes.iter().filter(|one| one.action == Action::Revert);
+        let (reverts, mut found) = (BTreeMap::from_iter(reverts.map(|one| (one.id, one))), Vec::new());
+        let is_move = |one: &&Change| !reverts.is_empty() && one.departure.is_some() && !fold.is_reverted(one);
+        for moved in self.changes.iter().filter(is_move) {
+            let taken = self.changes.iter().filter(|one| one.write().is_some() && moved.has_seen(one, self.causality));
+            let taken = Vec::from_iter(taken);
+            for (at, change) in taken.iter().enumerate() {
+                let chain = std::iter::successors(Some(*change), |one| reverts.get(&revert_id(&one.id)).copied());
+                let missed = Vec::from_iter(chain.filter(|one| !moved.has_seen(one, self.causality)));
+                let Some(last) = missed.last().filter(|_| missed.len() % 2 == 1) else { continue };
+                let later = || taken.iter().skip(at + 1).filter(|it| !fold.is_reverted(it)).filter_map(|it| it.write());
+                let is_replaced = |(column, _): &(String, Json)| later().any(|write| write.value(column).is_some());
+                if !matches!(&change.action, Action::Update(it) if it.amounts.is_empty() && it.values.iter().all(is_replaced))
+                {
+                    let whole = RowConflict::of_whole(ConflictKind::Deleted, moved, change);
+                    let verb = if fold.is_reverted(change) { "revert" } else { "restore" };
+                    let other_value = Json::String(format!("{verb} {}", whole.other_value));
+                    found.push(RowConflict { other: last, other_value, ..whole });
+                }
+            }
         }
         found
     }

@@ -3,11 +3,12 @@
 //! Invariants: an overlap stays until it is closed or one of its events is reverted, whatever is written later. An
 //! event loses each column once, so the list does not grow with the square of a cut's length.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::change::{Action, Change};
 use super::conflict::{ConflictKind, RowConflict};
 use super::history::History;
+use super::names::snake_case;
 use super::number;
 use super::row::Fold;
 use crate::Hlc;
@@ -117,8 +118,12 @@ impl<'c, C: Causality> History<'c, C> {
         weight: &impl Fn(&str) -> Weight,
     ) -> Vec<RowConflict<'a>> {
         let (mut marked, mut found) = (BTreeMap::<&str, ByRun<'a>>::new(), Vec::new());
+        let mut filled = BTreeSet::new();
         for &change in standing {
-            for (column, value) in change.write().iter().flat_map(|write| &write.values) {
+            let values = change.write().map_or(&[][..], |write| &write.values);
+            let is_time = |value| is_time_of_writing(value, change.mark.hlc);
+            for (column, value) in values {
+                let was_empty = if *value == Json::Null { filled.remove(column) } else { filled.insert(column) };
                 let is_marked = match weight(column) {
                     Weight::Quiet | Weight::Merging => continue,
                     Weight::Plain => change.is_marked,
@@ -135,7 +140,10 @@ impl<'c, C: Causality> History<'c, C> {
                     other,
                     other_value: value_of(other).unwrap_or(Json::Null),
                 }));
-                if is_marked && !is_time_of_writing(value, change.mark.hlc) {
+                // A time that is all of a change, and fills an empty column, is a flag like `paid_at`.
+                let is_flag =
+                    || was_empty && !is_named_like_last_write(column) && values.iter().all(|it| is_time(&it.1));
+                if is_marked && (!is_time(value) || is_flag()) {
                     earlier.push(change);
                 }
             }
@@ -209,15 +217,20 @@ impl<'c, C: Causality> History<'c, C> {
     }
 }
 
-/// Returns true for a timestamp, or seconds or milliseconds since 1970, near the stamp of its event.
+fn is_named_like_last_write(column: &str) -> bool {
+    let name = snake_case(column);
+    ["updat", "modif", "chang", "edit", "writ", "last", "latest", "touch", "seen"].iter().any(|it| name.contains(it))
+}
+
+/// Returns true for a timestamp, or seconds, milliseconds or microseconds since 1970, near the stamp of its event.
 pub fn is_time_of_writing(value: &Json, stamp: Hlc) -> bool {
     let is_near = |ms: i64| ms.abs_diff(stamp.millis().cast_signed()) <= WRITING_MS;
     match value {
         // Under a clock in 1970, any small number would be a time.
         Json::Number(number) => {
             let whole = number.as_str().split('.').next().and_then(|whole| whole.parse::<i64>().ok());
-            whole
-                .is_some_and(|whole| whole >= 1_000_000_000 && (is_near(whole) || is_near(whole.saturating_mul(1_000))))
+            let in_ms = |whole: i64| [whole.saturating_mul(1_000), whole, whole / 1_000];
+            whole.is_some_and(|whole| whole >= 1_000_000_000 && in_ms(whole).into_iter().any(is_near))
         }
         Json::String(text) if text.len() < 40 && text.contains(':') => {
             let time = text.parse::<Micros>().or_else(|_| format!("{text}Z").parse());

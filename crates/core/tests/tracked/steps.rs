@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use gundb_core::migration::Moment;
-use gundb_core::tracked::{Change, Doubt, INSERTED, Loss, STEP, UPDATED};
+use gundb_core::tracked::{ADD, Change, Doubt, INSERTED, Loss, STEP, UPDATED};
 use gundb_core::{Hlc, Run, StreamId};
 use serde_json::json;
 use uuid::Uuid;
@@ -110,4 +110,18 @@ fn write_is_a_loss_if_only_an_overwritten_conversion_has_seen_it() {
     network.meet();
     convert(&mut network, LIMA, 6);
     assert!(network.history().beside_steps(|_| false).is_empty());
+}
+
+#[test]
+fn additions_of_one_step_at_two_followers_are_a_loss_unless_one_knew_the_other() {
+    for (has_seen, wanted) in [(false, 1), (true, 0)] {
+        let mut network = with_a_row();
+        for follower in [TOKYO, LIMA] {
+            network.append(follower, network.new_id(), UPDATED, json!({ADD: {"stock": 7}}), json!({STEP: 1}));
+            if has_seen {
+                network.meet();
+            }
+        }
+        assert_eq!(network.history().beside_steps(|_| false).len(), wanted);
+    }
 }

@@ -39,6 +39,38 @@ async fn edit_that_a_move_has_missed_warns_and_only_the_hub_can_repeat_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn revert_that_comes_after_a_move_warns_unless_its_change_was_replaced() {
+    let firm = Firm::new(SCOPES).await;
+    let hub = &firm.hub;
+    for change in ["code = 'replaced'", "code = 'wrong'", "shop = 'south'"] {
+        hub.run(&format!("UPDATE sale SET {change} WHERE id = 'n'")).await;
+    }
+    let revert = r#"SELECT gundb.revert('scope/north', ARRAY[id]) FROM tracked."scope/north" WHERE data->>'code' ="#;
+    hub.run(&format!("{revert} 'replaced'")).await;
+    assert_eq!(hub.number("SELECT count(*) FROM gundb.table_conflicts('sale')").await, 0);
+    hub.run(&format!("{revert} 'wrong'")).await;
+    assert!(commands(hub, "write_lost_to_move").await.is_empty());
+    assert!(hub.value("SELECT max(other_value) FROM gundb.table_conflicts('sale')").await.contains("wrong"));
+    hub.run("SELECT gundb.close_conflicts('sale')").await;
+    until_says(hub, CODES, "[]").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn move_stays_one_act_when_its_forgetting_is_undone() {
+    let firm = Firm::new(SCOPES).await;
+    let hub = &firm.hub;
+    hub.run(MOVE).await;
+    let id = hub.value("SELECT id FROM gundb.forget_all('n', '{sale}')").await;
+    hub.run(&format!("SELECT gundb.restore_forgotten('{id}')")).await;
+    hub.run("SELECT gundb.review_conflicts()").await;
+    assert_eq!(hub.number("SELECT count(*) FROM gundb.conflict").await, 0);
+    assert_eq!(hub.value("SELECT string_agg(DISTINCT state, ' ') FROM gundb.forgotten").await, "restored");
+    hub.run("SELECT FROM gundb.forget_all('n', '{sale}')").await;
+    let left = r#"SELECT count(*) FROM tracked."scope/north" WHERE key = 'sale/n' AND type !~ '^gundb'"#;
+    assert_eq!(hub.number(left).await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn hub_reverts_a_move_with_its_children_or_not_at_all() {
     let firm = Firm::new(SCOPES).await;
     let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
