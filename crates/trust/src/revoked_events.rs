@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::fold::{REVERTED, revert_id};
-use gundb_core::forget::is_order;
+use gundb_core::forget::{ids_of_copy, is_order};
 use gundb_core::log::NewEvent;
 use gundb_core::stream_name::system_stream;
 use gundb_core::tracked::CARRIED;
@@ -125,6 +125,16 @@ impl<K: Keyring> Suspects<'_, K> {
         Ok(Some(root))
     }
 
+    /// Returns the copy by which another site has restored a forgotten event, or else the event.
+    fn present(&self, mut event: Event) -> Result<Event, K::Error> {
+        loop {
+            let copies = ids_of_copy(&event.id).map(|id| self.keyring.events_of_id(event.dot.stream, id));
+            let copies = copies.into_iter().collect::<Result<Vec<_>, _>>()?.concat();
+            let Some(copy) = copies.into_iter().find(|copy| copy.dot.site != self.site) else { return Ok(event) };
+            event = copy;
+        }
+    }
+
     /// Returns the state of an event, with the events that are its last revert.
     fn state(&self, event: Event) -> Result<(RevokedEvent, Vec<Event>), K::Error> {
         let (mut revoked, mut last) = (RevokedEvent { last: event.id, is_reverted: false, event }, Vec::new());
@@ -195,7 +205,7 @@ pub fn review<K: Keyring>(keyring: &K) -> Result<Vec<Vec<Change>>, K::Error> {
                 }
                 // A carried row stands for the events of others.
                 let Some(root) = root.filter(|root| !is_order(root) && root.kind != CARRIED) else { continue };
-                let (revoked, last) = suspects.state(root)?;
+                let (revoked, last) = suspects.state(suspects.present(root)?)?;
                 let is_due = match (is_revoked, revoked.is_reverted) {
                     (true, false) => last.iter().all(|revert| revert.dot.site == site || is_automatic(revert)),
                     (false, true) => last.iter().any(|revert| revert.dot.site == register.own && is_automatic(revert)),
@@ -232,7 +242,7 @@ pub fn list<K: Keyring>(keyring: &K, name: &str) -> Result<Vec<RevokedEvent>, K:
     for heads in heads(&keyring.clock()?, site).values() {
         for dot in between(&named, heads) {
             if let Some(root) = suspects.root(&dot)?.filter(|root| root.dot == dot) {
-                found.push(suspects.state(root)?.0);
+                found.push(suspects.state(suspects.present(root)?)?.0);
             }
         }
     }

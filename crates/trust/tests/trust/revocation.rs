@@ -147,6 +147,19 @@ fn honest_event_counts_although_a_revoked_one_with_its_id_came_first() {
 }
 
 #[test]
+fn revocation_reverts_the_copy_of_an_event_that_another_site_has_restored() {
+    let [mut hub, mut clinic, mut tablet] = fleet();
+    hub.revoke("tablet");
+    let stolen = tablet.write();
+    assert!(clinic.take(&mut tablet, false));
+    let copy = gundb_core::forget::restored_id(&stolen);
+    revert(&mut clinic, stolen);
+    clinic.append(stream(), NewEvent { id: copy, ..clinic.new_event() });
+    meet(&mut hub, &mut clinic);
+    assert_eq!([stolen, copy].map(|id| clinic.counts(id)), [false, false]);
+}
+
+#[test]
 fn word_of_a_device_counts_nowhere_even_if_a_hub_forwards_it() {
     let [mut hub, mut clinic, mut tablet] = fleet();
     assert!(tablet.take(&mut hub, true) && tablet.take(&mut clinic, true));
