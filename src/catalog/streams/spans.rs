@@ -116,6 +116,16 @@ pub fn span(site: &SiteId, xact: Hlc) -> Result<Option<Hlc>> {
     Ok(spans(site, &[xact].into())?.pop().map(|(_, greatest)| greatest))
 }
 
+/// Returns true if a transaction over several streams has exactly one event in this one.
+pub fn is_lone_in_span(site: &SiteId, xact: Hlc, stream: StreamId) -> Result<bool> {
+    if span(site, xact)?.is_none() || !Feature::PackedSpans.is_installed() {
+        return Ok(false);
+    }
+    let statement = "SELECT FROM gundb.transaction_span WHERE site = $1 AND xact = $2 AND stream = $3 AND events = 1";
+    let args = [arg::site(*site), hlc_arg(xact)?, arg::stream(stream)];
+    Ok(!Query::owner(Mode::Latest).rows(statement, &args, |_| Some(()))?.is_empty())
+}
+
 /// Returns the transactions over several streams among these of a site, with their greatest stamps. Parts that arrived
 /// by several ways may have recorded different ends; the greatest one counts.
 pub fn spans(site: &SiteId, xacts: &BTreeSet<Hlc>) -> Result<Vec<(Hlc, Hlc)>> {

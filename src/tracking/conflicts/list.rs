@@ -149,6 +149,9 @@ fn shown<'h>(histories: &'h Histories, held: &HeldHistory, key: &str, history: &
     let tracked = histories.tracked;
     let ordinary = history.conflicts(|property| tracked.column(property).is_some_and(|column| column.is_time));
     let mut all = Vec::from_iter(ordinary.into_iter().chain(overlaps::of(tracked, history)).map(|one| (one, None)));
+    let mut equal = overlaps::of_equal_inserts(histories, key, history)?;
+    equal.retain(|new| !all.iter().any(|(one, _)| one.kind == new.kind && one.other.mark == new.other.mark));
+    all.extend(equal.into_iter().map(|one| (one, None)));
     losses::add(histories, key, history, &mut all)?;
     all.retain(|(one, _)| one.kind != ConflictKind::Overlap || !held.hides(one));
     Ok(all)

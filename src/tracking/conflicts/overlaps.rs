@@ -2,13 +2,15 @@
 
 use crate::catalog::{self, Cell};
 use crate::error::Result;
+use crate::pg::scan::EventScan;
 use crate::pg::spi;
 use crate::tracking::capture::home;
-use crate::tracking::past::histories::History;
+use crate::tracking::past::histories::{Histories, History};
 use crate::tracking::table::Tracked;
 use crate::tracking::table::column::Column;
 use crate::tracking::table::event_text::key_texts;
 use crate::tracking::table::row_text::json_of;
+use gundb_core::tracked::names::is_counter;
 use gundb_core::tracked::numbering::is_counter_of;
 use gundb_core::tracked::options::Quiet;
 use gundb_core::tracked::{Change, RowConflict, Weight, number};
@@ -39,6 +41,34 @@ pub fn of<'h>(tracked: &Tracked, history: &'h History) -> Vec<RowConflict<'h>> {
         }
     }
     all
+}
+
+/// Returns the equal inserts of a row that are overlaps all the same: both have begun a count, or each was the only
+/// row of its table in a transaction that wrote others, like the key which says that a payment is booked.
+pub fn of_equal_inserts<'h>(histories: &Histories, key: &str, history: &'h History) -> Result<Vec<RowConflict<'h>>> {
+    let (tracked, mut found) = (histories.tracked, history.repeated_inserts());
+    if found.is_empty() || tracked.options().quiet == Some(Quiet::Table(true)) {
+        return Ok(Vec::new());
+    }
+    let mut lone = Vec::new();
+    if matches!(tracked.key[..], [only] if !tracked.references().contains(&tracked.columns[only].place)) {
+        histories.walk(EventScan::Key { index: histories.by_key, key }, |event| {
+            let is_concerned = found.iter().any(|one| [one.winner.mark, one.other.mark].contains(&event.mark));
+            if is_concerned && catalog::is_lone_in_span(&event.mark.site, event.xact, histories.stream.id)? {
+                lone.push(event.mark);
+            }
+            Ok(())
+        })?;
+    }
+    let is_count = |column: &Column, insert: &Change| {
+        let value = insert.notable_value(&column.property, None).and_then(|value| number(&value));
+        value.is_some() && is_counter(&column.name) && !(column.is_sum || tracked.is_quiet(&column.declared))
+    };
+    found.retain(|one| {
+        [one.winner, one.other].iter().all(|insert| lone.contains(&insert.mark))
+            || tracked.value_columns().any(|column| is_count(column, one.other))
+    });
+    Ok(found)
 }
 
 /// Returns true if an overlap is that of two rows with one interleaved key.

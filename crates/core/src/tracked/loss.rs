@@ -88,7 +88,7 @@ fn is_time(column: &str, value: &Json, write: &Change) -> bool {
 }
 
 impl<'c, C: Causality> History<'c, C> {
-    /// Returns the updates whose numbers a concurrent update has replaced, as overlaps. Only columns count of which
+    /// Returns the updates whose numbers a concurrent write has replaced, as overlaps. Only columns count of which
     /// `is_amount` holds. Those of which `is_tied` holds are also written when they do not change.
     pub fn lost_numbers(
         &self,
@@ -99,7 +99,11 @@ impl<'c, C: Causality> History<'c, C> {
         let (knew, has_moved) = (self.knew_or_closed(&fold), self.departure().is_some());
         let is_update = |one: &&Change| matches!(one.action, Action::Update(_)) && !fold.is_reverted(one);
         let (mut written, mut found) = (BTreeMap::<&str, ByRun<'_>>::new(), Vec::new());
-        for change in self.changes.iter().filter(is_update).filter(|one| has_moved || fold.counts(one)) {
+        let counts = |one: &&Change| match fold.counts(one) {
+            true => is_update(one) || one.is_new_row(),
+            false => is_update(one) && has_moved,
+        };
+        for change in self.changes.iter().filter(counts) {
             let values = change.write().into_iter().flat_map(|write| &write.values);
             for (column, value) in values.filter(|(column, _)| is_amount(column)) {
                 let value_of = |one: &Change| one.write().and_then(|write| write.value(column)).cloned();
@@ -120,7 +124,7 @@ impl<'c, C: Causality> History<'c, C> {
                     other_value: value_of(other).unwrap_or(Json::Null),
                 }));
                 let is_repeated = || is_tied(column) && before(change).is_some_and(|before| is_same(&before));
-                if *value != Json::Null && !is_time(column, value, change) && !is_repeated() {
+                if is_update(&change) && *value != Json::Null && !is_time(column, value, change) && !is_repeated() {
                     earlier.push(change);
                 }
             }
@@ -215,6 +219,12 @@ impl<'c, C: Causality> History<'c, C> {
 }
 
 impl Change {
+    /// Returns true for the insert of an application. A first row and a copy have ids that follow from something.
+    pub(super) fn is_new_row(&self) -> bool {
+        let is_plain = self.carried.is_none() && self.was.is_none() && !self.is_paired && self.step.is_none();
+        matches!(self.action, Action::Insert(_)) && is_plain && self.id.get_version() != Some(uuid::Version::Sha1)
+    }
+
     /// Returns the value or amount that a write gives a column, unless it is NULL, or looks like an insert's default.
     pub fn notable_value(&self, column: &str, first: Option<&Json>) -> Option<Json> {
         let write = self.write()?;

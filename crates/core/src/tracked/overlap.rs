@@ -78,6 +78,21 @@ impl<'c, C: Causality> History<'c, C> {
         overlaps
     }
 
+    /// Returns the concurrent inserts of the row by applications, whatever their values are.
+    pub fn repeated_inserts(&self) -> Vec<RowConflict<'_>> {
+        if self.changes.iter().filter(|one| one.is_new_row()).nth(1).is_none() {
+            return Vec::new();
+        }
+        let (fold, mut inserts, mut found) = (self.fold(), ByRun::default(), Vec::new());
+        let knew = self.knew_or_closed(&fold);
+        for change in self.changes.iter().filter(|one| one.is_new_row() && fold.counts(one)) {
+            let repeated = inserts.take_unknown(change, &knew, |_| true).into_iter();
+            found.extend(repeated.map(|other| RowConflict::of_whole(ConflictKind::Overlap, change, other)));
+            inserts.push(change);
+        }
+        found
+    }
+
     /// Returns a [`Knew`]. A closed overlap must not use up its earlier event, which a later arrival may overlap too.
     pub(super) fn knew_or_closed<'a>(
         &'a self,
