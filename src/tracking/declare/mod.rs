@@ -5,6 +5,7 @@
 //! | `track` | `track_table`, `track_table_with` and `untrack_table` |
 //! | `refusal` | what they refuse |
 //! | `schema` | all tables of a schema, by one call |
+//! | `exclusions` | their warnings about excluded columns |
 //! | `options` | the options beyond those of `track_table_with` |
 //! | `begin` | events for the rows of the first site |
 //! | `join` | events for the rows of later sites |
@@ -18,6 +19,7 @@ pub mod begin;
 pub mod blank_copies;
 pub mod concerned_tables;
 pub mod differences;
+pub mod exclusions;
 pub mod join;
 pub mod joining_columns;
 pub mod options;

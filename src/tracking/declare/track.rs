@@ -21,7 +21,7 @@ use crate::tracking::declare::begin::Snapshot;
 use crate::tracking::declare::joining_columns::{self, Arguments};
 use crate::tracking::declare::options::follow;
 use crate::tracking::declare::refusal::{refuse_exclusion, refuse_stranger, refuse_sum, refuse_unfit};
-use crate::tracking::declare::{begin, blank_copies, differences, join};
+use crate::tracking::declare::{begin, blank_copies, differences, exclusions, join};
 use crate::tracking::keys::{own_keys, series};
 use crate::tracking::migrations::first_values::{self, Proposals};
 use crate::tracking::migrations::{defaults, follower_hints};
@@ -322,22 +322,18 @@ fn declare(table: Oid, arguments: Vec<String>, origin: SiteId, choices: Choices,
             proposals.extend(value.map(|value| (column.property.clone(), Some(value))));
         }
     }
-    if plain.declarations.origin == Some(origin) && layouts().any(|(site, _)| !own.contains(site)) {
-        let is_freed = |it: &&Column| excluded_before.contains(&it.property) && !choices.exclude.contains(&it.property);
-        for Column { name, .. } in plain.columns.iter().filter(is_freed) {
-            let label = catalog::quoted_table(table)?;
-            boundary::warning_with_hint(
-                format!("this site's values of column \"{name}\" of {label} replace those of all other sites"),
-                "No history has their values. To keep them, copy the column at those sites before this change arrives.",
-            )?;
-        }
-    }
     first_values::publish(&plain, origin, proposals)?;
     if choices != plain.declarations.last_choices(Some(origin), false) {
-        declare_choices(&plain.stream, origin, choices)?;
+        declare_choices(&plain.stream, origin, choices.clone())?;
     }
     table::invalidate(table);
-    describe(None).and_then(|tracked| scopes::declare::refuse_unfit(&tracked).map(|()| tracked))
+    let tracked = describe(None)?;
+    scopes::declare::refuse_unfit(&tracked)?;
+    if plain.declarations.origin == Some(origin) {
+        let is_shared = layouts().any(|(site, _)| !own.contains(site));
+        exclusions::warn(&plain, &excluded_before, &choices.exclude, is_shared)?;
+    }
+    Ok(tracked)
 }
 
 /// Returns a table as it would be tracked with the choices of a call. Raises an error if it cannot have them.

@@ -207,7 +207,8 @@ impl<'a> Advice<'a> {
             |index: &Vec<String>| table.columns.iter().filter(|it| index.contains(&it.name)).all(is_reference);
         let gets_null = |column: &&Column| is_reference(column) && table.gets_null_in_clash(column);
         let content = table.columns.iter().filter(|it| !it.has_sequence && !is_reference(it) && !is_time(it));
-        let is_detail = table.unique.iter().all(|index| index.len() > 1) && content.count() <= DETAILS_MAX;
+        let mut content = Vec::from_iter(content.map(|it| it.name.as_str()));
+        let is_detail = table.unique.iter().all(|index| index.len() > 1) && content.len() <= DETAILS_MAX;
         let since = match table.columns.iter().find(gets_null).filter(|_| is_detail) {
             _ if is_parent || table.is_parent || table.unique.is_empty() || self.assumed.clash.is_some() => return,
             _ if is_link(table) && table.unique.iter().all(is_whole) => "a row only links others".to_owned(),
@@ -217,7 +218,9 @@ impl<'a> Advice<'a> {
             }
             None => return,
         };
+        content.retain(|name| !table.unique[0].iter().any(|it| it == name));
         let effect = format!("of two rows that agree in {}, the later would be deleted", table.unique[0].join(", "));
+        let effect = if content.is_empty() { effect } else { format!("{effect}, with its {}", content.join(", ")) };
         let options = TableOptions { clash: Some(FirstStep::Delete), ..Default::default() };
         self.propose(Topic::ClashDeletes, None, options, &since, effect);
     }
