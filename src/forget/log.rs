@@ -295,23 +295,20 @@ impl RetainedLog for DatabaseLog {
 #[deny(clippy::missing_trait_methods)]
 impl LogMut for DatabaseLog {
     fn append(&mut self, stream: StreamId, mut events: Vec<NewEvent>) -> Result<()> {
-        let (&StreamTable { table, ref name, .. }, _) = self.locked(stream)?;
-        // Content that is restored has to fit the present schema.
+        let (&StreamTable { table, ref name, .. }, patience) = self.locked(stream)?;
         let upcasts = stream::upcasts(table, name)?;
-        for event in events.iter_mut().filter(|event| upcasts.has_type(&event.kind)) {
+        // Content that is restored keeps its old form, unless the present schema refuses that.
+        let is_old = |event: &NewEvent| upcasts.has_type(&event.kind);
+        if events.iter().any(is_old) && attempt(patience, || insert(table, &events))?.is_ok() {
+            return Ok(());
+        }
+        for event in events.iter_mut().filter(|event| is_old(event)) {
             let stored = Json::parse(&event.data, Limits { bytes: usize::MAX, ..Limits::default() }).ok();
             if let Some(new) = stored.and_then(|stored| upcasts.apply(&event.kind, &stored)) {
                 event.data = new.to_string();
             }
         }
-        let label = stream::label(table)?;
-        let insert = |spi: &spi::Spi| appending(table, || catalog::append_events(spi, &label, &events));
-        // The worker gives orders too, so they fire the triggers that events of other sites fire.
-        let inserted = match events.iter().all(|event| event.kind == FORGOTTEN) {
-            true => spi::as_table_owner(table, || in_replica_mode(pg_sys::Oid::INVALID, || spi::connect(insert)))?,
-            false => spi::connect_as_caller(insert)?,
-        };
-        if inserted == events.len() { Ok(()) } else { Err(not_written(&label)) }
+        insert(table, &events)
     }
 
     fn replace(&mut self, order: &Dot, changes: &[(Event, Event)]) -> Result<()> {
@@ -371,6 +368,17 @@ impl LogMut for DatabaseLog {
         }
         Ok(())
     }
+}
+
+fn insert(table: pg_sys::Oid, events: &[NewEvent]) -> Result<()> {
+    let label = stream::label(table)?;
+    let insert = |spi: &spi::Spi| appending(table, || catalog::append_events(spi, &label, events));
+    // The worker gives orders too, so they fire the triggers that events of other sites fire.
+    let inserted = match events.iter().all(|event| event.kind == FORGOTTEN) {
+        true => spi::as_table_owner(table, || in_replica_mode(pg_sys::Oid::INVALID, || spi::connect(insert)))?,
+        false => spi::connect_as_caller(insert)?,
+    };
+    if inserted == events.len() { Ok(()) } else { Err(not_written(&label)) }
 }
 
 fn not_written(label: &str) -> Failure {

@@ -7,16 +7,13 @@ use crate::forget::log::DatabaseLog;
 use crate::tracking::past::forget::{texts_of, tracked_by};
 use crate::tracking::table::part::own_stream;
 use crate::tracking::table::{Part, Tracked};
-use gundb_core::definitions::{DefinitionType, ORDER_LIMITED};
-use gundb_core::forget::{self, Record, Target};
+use gundb_core::definitions::ORDER_LIMITED;
+use gundb_core::forget::{self, Limit, Record, Target};
 use gundb_core::log::Log;
 use gundb_core::tracked::{DELETED, PAIRED, other_half};
-use gundb_core::{Event, StreamId, as_text};
-use serde::{Deserialize, Serialize};
+use gundb_core::{Event, StreamId};
 use std::collections::BTreeSet;
 use uuid::Uuid;
-
-const ORDERS_KEY: &str = DefinitionType::OrderLimited.key_prefix();
 
 /// The events of a row under a former key in another scope.
 pub struct FormerPlace {
@@ -48,7 +45,9 @@ pub fn former_places(
     }
     while !ids.is_empty() {
         met.extend(ids.iter().copied());
-        for (stream, delete) in other_halves(log, tracked, &core::mem::take(&mut ids))? {
+        let halves = other_halves(log, tracked, &ids)?;
+        ids = forgotten_beside(log, tracked, &ids)?.into_iter().filter(|id| !met.contains(id)).collect();
+        for (stream, delete) in halves {
             let Some(key) = delete.key.filter(|_| delete.kind == DELETED && !met.contains(&delete.id)) else {
                 continue;
             };
@@ -79,6 +78,22 @@ fn other_halves(log: &DatabaseLog, tracked: &Tracked, ids: &BTreeSet<Uuid>) -> R
             .filter(is_paired)
             .filter(|event| event.key.as_ref().is_some_and(|key| part.without_prefix(key).is_some()));
         found.extend(own.map(|event| (stream.clone(), event)));
+    }
+    Ok(found)
+}
+
+/// Returns the ids of the events that were forgotten in one scope, together with the other half of one of these.
+fn forgotten_beside(log: &DatabaseLog, tracked: &Tracked, ids: &BTreeSet<Uuid>) -> Result<BTreeSet<Uuid>> {
+    let (others, mut found) = (ids.iter().map(other_half).collect(), BTreeSet::new());
+    for part in tracked.with_part(Part::Whole).parts()? {
+        let stream = StreamId::of_name(part.stream_name());
+        let orders = log.names(stream, &others)?.into_iter().map(|(_, order)| order).collect::<BTreeSet<_>>();
+        let records = if orders.is_empty() { Vec::new() } else { log.records_of(stream, &orders)? };
+        for record in &records {
+            if forget::is_limited(log, record)? {
+                found.append(&mut record.ids(log)?);
+            }
+        }
     }
     Ok(found)
 }
@@ -119,14 +134,7 @@ pub fn is_past(log: &DatabaseLog, scope: &str, key: &str) -> Result<bool> {
 
 /// Tells all sites that the orders of a call are for their own scope only.
 pub fn limit(first: Uuid) -> Result<()> {
-    catalog::define_for_table(ORDER_LIMITED, ORDERS_KEY, &Limit { order: first })
-}
-
-#[derive(Serialize, Deserialize)]
-struct Limit {
-    /// Id of the call's first order.
-    #[serde(with = "as_text")]
-    order: Uuid,
+    catalog::define_for_table(ORDER_LIMITED, Limit::KEY, &Limit { order: first })
 }
 
 /// Returns true if there are orders, and their authors have limited them all to the part's scope.
@@ -134,7 +142,7 @@ fn is_limited(part: &Tracked, orders: &[Record]) -> Result<bool> {
     if orders.is_empty() || part.scoping().is_none() {
         return Ok(false);
     }
-    let definitions = catalog::table_definitions(ORDERS_KEY, &[ORDER_LIMITED])?;
+    let definitions = catalog::table_definitions(Limit::KEY, &[ORDER_LIMITED])?;
     let limited = BTreeSet::from_iter(definitions.iter().filter_map(|it| Some((it.site, it.data::<Limit>()?.order))));
     let mut firsts = orders.iter().filter(|order| order.id == order.request).peekable();
     Ok(firsts.peek().is_some() && firsts.all(|it| limited.contains(&(it.dot.site, it.with.unwrap_or(it.request)))))

@@ -212,6 +212,13 @@ sql_function! {
             if let Some(doubt) = doubt.filter(|_| !events.is_empty()) {
                 warning_with_hint(doubt, "Append an event that gives them the right values.")?;
             }
+            let added = if events.is_empty() { Vec::new() } else { catalog::added_columns(table.table)? };
+            if !added.is_empty() {
+                warning_with_hint(
+                    format!("the restored events have defaults in the added columns: {}", added.join(", ")),
+                    "The forgotten events still have their values.",
+                )?;
+            }
             count += events.len();
             tracking::merge::refresh(&table.name, events.iter().filter_map(|event| event.key.clone()), None)
         })?;
@@ -253,9 +260,10 @@ fn is_history(stream: &str) -> Result<bool> {
     Ok(tracking::table::of_stream(stream)?.is_some() || catalog::tracked_at(stream)?.is_some())
 }
 
-/// Returns the key of an earlier row that a request has forgotten by ids, if another row has that key now.
+/// Returns the key of an earlier row that a request has forgotten by ids or in one scope, if a row has that key now.
 fn taken_key(log: &DatabaseLog, table: &StreamTable, request: &Request) -> Result<Option<String>> {
-    if request.first.key.is_some() || request.first.recalled_by.is_some() || !is_history(&table.name)? {
+    let is_whole = request.first.key.is_some() && !forget::is_limited(log, &request.first)?;
+    if is_whole || request.first.recalled_by.is_some() || !is_history(&table.name)? {
         return Ok(None);
     }
     let (mut dots, mut lives) = (Vec::new(), Lives::new(log, table.stream));

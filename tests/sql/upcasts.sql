@@ -109,3 +109,8 @@ SELECT gundb.define_upcast('people', 'Met', 2, '[{"rename": "name", "to": "calle
 SELECT id AS forgotten FROM gundb.forget('people', 'k') \gset
 SELECT gundb.restore_forgotten(:'forgotten');
 SELECT data FROM people WHERE type = 'Met' ORDER BY hlc;
+-- If the schema takes the old form, it comes back as it was.
+INSERT INTO people (type, key, data) VALUES ('Left', 'l', '{"note": "early"}');
+SELECT gundb.define_upcast('people', 'Left', 1, '[{"drop": "note"}]');
+SELECT gundb.restore_forgotten(id) FROM gundb.forget('people', 'l');
+SELECT data FROM people WHERE type = 'Left' ORDER BY hlc;

@@ -16,6 +16,7 @@
 //! | `hide` | hiding of events that orders name |
 //! | `request` | the owner's actions: forget, stop, approve, restore |
 //! | `other_keys` | the other keys that a row of a tracked table has had |
+//! | `limited` | orders for one scope alone |
 //! | `recall` | the way of an order to sites that do not get its stream |
 //! | `stragglers` | events whose authors had not seen the order |
 //! | `restored` | appending the content of an order again |
@@ -26,6 +27,7 @@ mod content;
 mod destroy;
 mod hide;
 mod keep;
+mod limited;
 mod order;
 mod other_keys;
 mod outline;
@@ -52,12 +54,13 @@ pub use content::{Content, is_shortened};
 pub use destroy::drop_keys;
 pub use hide::{UNEXPLAINED, fill_in, hide, learn, unexplained};
 pub use keep::Keep;
+pub use limited::{Limit, is_limited};
 pub use order::{Order, is_order};
 pub use other_keys::{OtherKey, former_keys, later_key};
 pub use outline::{has_outline, is_blank, outline};
 pub use recall::{Recall, Unanswered};
 pub use request::{EVENTS_MAX, ForgetError, Forgotten, Orders, Target, decide, forget, requests_of};
-pub use restored::{lost_concurrency, restore, restore_under, restored_id, restored_ms};
+pub use restored::{ids_of_copy, lost_concurrency, restore, restore_under, restored_id, restored_ms};
 pub(crate) use stragglers::straggler_dots;
 pub use upkeep::{UpkeepInput, run_due};
 

@@ -6,8 +6,8 @@ use uuid::Uuid;
 
 use super::content::object;
 use super::{
-    Content, Decision, Keep, LogMut, Order, Progress, Record, Request, by_dot, former_keys, is_order, later_key, learn,
-    originals_of, requests,
+    Content, Decision, Keep, LogMut, Order, Progress, Record, Request, by_dot, former_keys, ids_of_copy, is_order,
+    later_key, learn, originals_of, requests,
 };
 use crate::limits::KEY_BYTES_MAX;
 use crate::log::Log;
@@ -286,6 +286,15 @@ impl Orders {
                 events.retain(|event| !is_order(event));
                 if let Some(missing) = ids.difference(&events.iter().map(|event| event.id).collect()).next() {
                     return Err(ForgetError::NoEvent(*missing).into());
+                }
+                // An event that was forgotten and restored has its content in a copy.
+                let mut copied = Vec::from_iter(events.iter().map(|event| event.id));
+                while !copied.is_empty() {
+                    let wanted = copied.iter().flat_map(ids_of_copy).filter(|id| ids.insert(*id)).collect();
+                    let copies = log.events_of_ids(stream, &wanted)?.into_iter().filter(|event| !is_order(event));
+                    let before = events.len();
+                    events.extend(copies);
+                    copied = events.iter().skip(before).map(|event| event.id).collect();
                 }
                 (None, events)
             }

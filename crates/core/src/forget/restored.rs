@@ -6,12 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 use super::content::{object, without};
+use super::limited::is_limited;
 use super::request::named_by;
 use super::{Decision, ForgetError, HASH, LogMut, Request, decide, has_seen, is_shortened, originals_of, requests};
 use crate::fold::{REVERTED, revert_id, reverts_of};
 use crate::log::{Log, NewEvent};
-use crate::tracked::{CARRIED, Cut, LATE, PAIRED, other_half};
-use crate::{Epoch, Event, Json, StreamId};
+use crate::tracked::{CARRIED, Cut, LATE, MOVED, PAIRED, other_half};
+use crate::{Epoch, Event, Json, SiteId, StreamId};
 
 /// Returns the id under which [`restore`] appends the content of an event again.
 pub fn restored_id(id: &Uuid) -> Uuid {
@@ -21,6 +22,11 @@ pub fn restored_id(id: &Uuid) -> Uuid {
 /// Like [`restored_id`] for a half of a move, so that the copies of both halves lead to each other too.
 fn restored_half(id: &Uuid) -> Uuid {
     if id.as_u128() % 2 == 0 { restored_id(id) } else { other_half(&restored_id(&other_half(id))) }
+}
+
+/// Returns the ids that a restored copy of an event can have.
+pub fn ids_of_copy(id: &Uuid) -> [Uuid; 2] {
+    [restored_id(id), restored_half(id)]
 }
 
 /// Appends the originals of a request's events as new events, and reverts the shortened ones, so that kept values count
@@ -48,37 +54,56 @@ pub fn restore_under<L: LogMut<Error: From<ForgetError>>>(
     if let Some(cut) = cut {
         originals = cut.counting(originals);
     }
-    let mut in_force = BTreeMap::new();
-    for other in requests(log.records()?).iter().filter(|other| other.first.request != request.first.request) {
-        let records = other.records.iter().filter(|one| other.suspect(one).is_none() && one.hindrance().is_none());
-        in_force.extend(records.filter(|one| !one.is_destroyed).map(|one| (one.id, one.request)));
+    let (mut in_force, mut of_suspects) = (BTreeMap::new(), BTreeSet::new());
+    for other in requests(log.records()?) {
+        let (suspect, sound): (Vec<_>, Vec<_>) = other.records.iter().partition(|one| other.suspect(one).is_some());
+        of_suspects.extend(suspect.iter().map(|one| one.id));
+        let sound = sound.into_iter().filter(|one| one.request != request.first.request && !one.is_hindered());
+        in_force.extend(sound.filter(|one| !one.is_destroyed).map(|one| (one.id, one.request)));
     }
     let names = log.names(stream, &originals.iter().map(|event| event.id).collect())?;
     let forgotten_by: BTreeMap<Uuid, Uuid> =
         names.iter().filter_map(|(id, order)| Some((*id, *in_force.get(order)?))).collect();
-    let is_held = |id: &Uuid| log.events_of_ids(stream, &BTreeSet::from([*id])).map(|events| !events.is_empty());
+    let with_id = |id: &Uuid| log.events_of_ids(stream, &BTreeSet::from([*id]));
+    let is_held = |id: &Uuid| with_id(id).map(|events| !events.is_empty());
+    // The other half of a move is not in an order for one scope.
+    let parted: &[&str] = if is_limited(log, &request.first)? { &[MOVED, PAIRED] } else { &[] };
     let (mut anew, mut reverts, mut done, mut obstacle) = (Vec::new(), Vec::new(), BTreeSet::new(), None);
-    for Event { id, kind, key, data, meta, .. } in originals {
-        let new_id = if object(&meta).get(PAIRED).is_some() { restored_half(&id) } else { restored_id(&id) };
-        let held = reverts_of(&id, is_held)?;
-        if kind == REVERTED || kind == CARRIED || !done.insert(id) {
-            continue;
+    let mut undone = Vec::new();
+    for original in originals.iter().filter(|it| it.kind != REVERTED && it.kind != CARRIED && done.insert(it.id)) {
+        let Event { id, kind, key, data, .. } = original.clone();
+        let meta = [HASH, LATE].iter().chain(parted).fold(object(&original.meta), |meta, name| without(&meta, name));
+        let mut new_id = if meta.get(PAIRED).is_some() { restored_half(&id) } else { restored_id(&id) };
+        let suspect = request.suspect(&request.first).filter(|site| *site != original.dot.site);
+        let mut places = vec![id];
+        while let Some(suspect) = suspect
+            && is_spoilt(log, original, &new_id, suspect, &of_suspects)?
+        {
+            places.push(new_id);
+            new_id = restored_id(&new_id);
         }
-        if held.len() % 2 == 1 || is_held(&new_id)? {
+        let (mut standing, mut last_revert) = (Vec::new(), None);
+        for place in &places {
+            let held = reverts_of(place, is_held)?;
+            last_revert = held.last().copied().filter(|_| held.len() % 2 == 1);
+            standing.extend(last_revert.is_none().then(|| revert_of(held.last().unwrap_or(place), None)));
+        }
+        // The suspect's revert stays, but is no reason to lose the content.
+        let reverters = last_revert.iter().map(with_id).collect::<Result<Vec<_>, _>>()?.concat();
+        if reverters.iter().any(|revert| Some(revert.dot.site) != suspect) || is_held(&new_id)? {
             anew.extend(has_outdated_copy(log, stream, &id)?.then(|| revert_of(&new_id, key)));
-            continue;
-        }
-        if let Some(other) = forgotten_by.get(&id) {
+        } else if let Some(other) = forgotten_by.get(&id) {
             obstacle = Some(*other);
-            continue;
+        } else {
+            undone.extend(last_revert.map(|_| revert_of(&new_id, key.clone())));
+            anew.push(NewEvent { id: new_id, kind, key, data, meta: Json::Object(meta).to_string() });
+            reverts.append(&mut standing);
         }
-        let meta = Json::Object(without(&without(&object(&meta), HASH), LATE)).to_string();
-        anew.push(NewEvent { id: new_id, kind, key, data, meta });
-        reverts.push(revert_of(held.last().unwrap_or(&id), None));
     }
     if !anew.is_empty() {
-        let ids = reverts.iter().chain(&anew).map(|event| event.id).collect();
-        log.append(stream, reverts.into_iter().chain(anew.iter().cloned()).collect())?;
+        let all = [reverts, anew.clone(), undone].concat();
+        let ids = all.iter().map(|event| event.id).collect();
+        log.append(stream, all)?;
         // Another site may have appended the same ids, and only the order that names them may have come here.
         log.hide(stream, &ids)?;
     } else if let Some(other) = obstacle {
@@ -86,6 +111,25 @@ pub fn restore_under<L: LogMut<Error: From<ForgetError>>>(
     }
     decide(log, request, Decision::Approve)?;
     Ok(anew)
+}
+
+/// Returns true if only the suspect has written the copy of an event, and has altered it, or forgotten it by one of
+/// these untrusted orders.
+fn is_spoilt<L: Log>(
+    log: &L,
+    original: &Event,
+    copy: &Uuid,
+    suspect: SiteId,
+    untrusted: &BTreeSet<Uuid>,
+) -> Result<bool, L::Error> {
+    let (stream, ids) = (original.dot.stream, BTreeSet::from([*copy]));
+    let copies = log.events_of_ids(stream, &ids)?;
+    let differs = |it: &Event| {
+        is_shortened(it) || (&it.kind, &it.key, &it.data) != (&original.kind, &original.key, &original.data)
+    };
+    Ok(!copies.is_empty()
+        && copies.iter().all(|it| it.dot.site == suspect && differs(it))
+        && log.names(stream, &ids)?.iter().all(|(_, order)| untrusted.contains(order)))
 }
 
 /// Returns a warning if a request has concurrent events of one key. Their copies are successive, as one site writes
@@ -127,11 +171,7 @@ pub fn restored_ms<'a, L: Log>(
         let named: BTreeSet<_> = parts.iter().flatten().collect();
         for ids in &parts {
             // A request that follows a restored one names the originals and their copies.
-            let ids = ids
-                .iter()
-                .flat_map(|id| [restored_id(id), restored_half(id)])
-                .filter(|id| !named.contains(id))
-                .collect();
+            let ids = ids.iter().flat_map(ids_of_copy).filter(|id| !named.contains(id)).collect();
             let copies = log.events_of_ids(first.dot.stream, &ids)?;
             let counting = copies.iter().filter(|copy| copy.hlc > first.hlc || !is_shortened(copy));
             if let Some(hlc) = counting.map(|copy| copy.hlc).min() {

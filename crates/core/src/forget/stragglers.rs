@@ -6,11 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 use super::content::{object, text};
+use super::limited::is_limited;
 use super::request::{events_about, named_by};
 use super::{EVENTS_MAX, Keep, Record, Request, by_dot, has_seen, is_order, is_shortened, originals_of};
 use crate::fold::{REVERTED, revert_id};
 use crate::log::Log;
-use crate::tracked::{CARRIED, Carried, INSERTED, LATE};
+use crate::tracked::{CARRIED, Carried, INSERTED, LATE, PAIRED};
 use crate::{Dot, Event, Hlc};
 
 /// Returns the dots of the stragglers of each request.
@@ -61,7 +62,20 @@ pub(super) fn find_stragglers<L: Log>(log: &L, request: &Request, of_key: &[&Req
         let reverts = BTreeSet::from_iter(named.iter().chain(&stragglers).map(|event| revert_id(&event.id)));
         stragglers.extend(later_reverts.into_iter().filter(|revert| reverts.contains(&revert.id)));
     }
-    if stragglers.is_empty() { Ok(stragglers) } else { not_taken(log, request, stragglers) }
+    if stragglers.is_empty() {
+        return Ok(stragglers);
+    }
+    let mut stragglers = not_taken(log, request, stragglers)?;
+    // An order for one scope is for the row's past there, so a row that has come back meanwhile stays.
+    let is_return = |event: &&Event| event.kind == INSERTED && object(&event.meta).get(PAIRED).is_some();
+    let returns = Vec::from_iter(stragglers.iter().filter(is_return).map(|event| (event.dot, event.hlc)));
+    if !returns.is_empty() && is_limited(log, first)? {
+        stragglers.retain(|event| {
+            let context = contexts.get(&event.epoch_id()).cloned().unwrap_or_default();
+            !returns.iter().any(|(dot, hlc)| *dot == event.dot || has_seen(event, &context, dot, *hlc))
+        });
+    }
+    Ok(stragglers)
 }
 
 /// Returns the events that a request by ids has missed because of a cut: other carried rows of the rows that it names,

@@ -4,6 +4,7 @@ use super::site::Site;
 use super::trust::{medium, sync};
 use crate::support::{self, event, open};
 use gundb_core::Clock;
+use gundb_core::forget::restored_id;
 use gundb_core::sync::{message::Accept, transfer::Partial};
 use gundb_node::store::tables::PART;
 use gundb_replication::session::receiver::Stage;
@@ -19,6 +20,11 @@ fn carry(from: &Site, to: &Site) {
     for bundle in std::fs::read_dir(bundles.path()).unwrap() {
         to.says(&["bundle", "import", bundle.unwrap().path().to_str().unwrap()]);
     }
+}
+
+/// Returns the id of the order.
+fn forget(site: &Site, target: &[&str]) -> String {
+    site.says(&[&["forget", "moves"], target].concat()).split_whitespace().last().unwrap().to_owned()
 }
 
 fn health(site: &Site) -> String {
@@ -93,6 +99,49 @@ fn order_of_a_device_stays_stopped_although_a_site_behind_its_peer_repeats_it() 
     clinic.says(&["forgotten", "restore", &order]);
     carry(&clinic, &hub);
     assert!(hub.says(&["read", "moves"]).contains("Ann"));
+}
+
+#[test]
+fn restore_relies_on_nothing_that_the_author_of_an_untrusted_order_has_written() {
+    for is_reverted in [false, true] {
+        let root = TempDir::new().unwrap();
+        let clinic = Site::new(root.path(), "clinic", &["moves"]);
+        clinic.says(&["append", "moves", "Sold", "--key", "c7", "--id", ID, "--data", r#"{"name": "Ann"}"#]);
+        let (_, stick) = medium(root.path(), "stick");
+        let code = clinic.says(&["invite", "tablet", "--address", &stick]);
+        sync(&[&clinic]);
+        let tablet = Site { directory: root.path().join("tablet") };
+        tablet.says(&["join", code.trim(), "--address", &stick]);
+        sync(&[&clinic, &tablet].repeat(2));
+        if is_reverted {
+            tablet.says(&["revert", "moves", ID]);
+        }
+        let order = forget(&tablet, &["--key", "c7"]);
+        if !is_reverted {
+            tablet.says(&["forgotten", "restore", &order]);
+            forget(&tablet, &["--ids", &restored_id(&ID.parse().unwrap()).to_string()]);
+        }
+        sync(&[&tablet, &clinic]);
+        assert!(!clinic.says(&["read", "moves"]).contains("Ann"));
+        for _ in 0..2 {
+            clinic.says(&["forgotten", "restore", &order]);
+            assert_eq!(clinic.says(&["read", "moves"]).matches("Ann").count(), 1);
+        }
+    }
+}
+
+#[test]
+fn id_of_a_restored_event_stands_for_its_copy_too() {
+    let root = TempDir::new().unwrap();
+    let (van, file) = (Site::new(root.path(), "van", &["moves"]), root.path().join("sales.jsonl"));
+    let line = format!(r#"{{"id": "{ID}", "type": "Sold", "key": "c7", "data": {{"name": "Ann"}}}}"#);
+    std::fs::write(&file, line).unwrap();
+    let import = || String::from_utf8(van.run(&["append", "moves", "--lines", file.to_str().unwrap()]).stderr).unwrap();
+    import();
+    van.says(&["forgotten", "restore", &forget(&van, &["--key", "c7"])]);
+    assert!(van.says(&["read", "moves"]).contains("Ann") && !import().contains("reverted"));
+    forget(&van, &["--ids", ID]);
+    assert!(!van.says(&["read", "moves"]).contains("Ann"));
 }
 
 #[test]

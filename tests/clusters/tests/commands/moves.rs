@@ -211,6 +211,51 @@ async fn past_of_a_misfiled_row_is_forgotten_in_one_scope() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn row_that_comes_back_survives_the_order_for_its_past_and_the_undoing_of_that() {
+    let firm = Firm::new(SCOPES).await;
+    let (hub, district) = (&firm.hub, firm.shop("district", "north,south").await);
+    hub.run(MOVE).await;
+    until_says(&district, SALES, "n:south").await;
+    cut(&district).await;
+    let id = hub.value("SELECT id FROM gundb.forget_all('sale/n', '{scope/north}')").await;
+    district.run("UPDATE sale SET shop = 'north' WHERE id = 'n'").await;
+    district.run("UPDATE sale SET total = total + 1 WHERE id = 'n'").await;
+    heal(&district).await;
+    assert_eq!(hub.number(&format!("SELECT gundb.restore_forgotten('{id}')")).await, 0);
+    forget_at_once(&firm).await;
+    until_destroyed(hub, &district).await;
+    for site in [hub, &district] {
+        assert_eq!(site.value(SALES).await, "[n:north:2 secret:south:1]");
+        assert_eq!(site.value(LINES).await, "[n:north secret line:south]");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn undone_order_for_one_scope_leaves_no_half_of_a_move() {
+    let firm = Firm::new(SCOPES).await;
+    let hub = &firm.hub;
+    hub.run(MOVE).await;
+    let id = hub.value("SELECT id FROM gundb.forget_all('sale/n', '{scope/north}')").await;
+    assert_eq!(hub.number(&format!("SELECT gundb.restore_forgotten('{id}')")).await, 4);
+    let moves = r#"SELECT count(*) FROM tracked."scope/north" WHERE meta ?| '{gundb.moved, gundb.paired}'"#;
+    assert_eq!(hub.number(moves).await, 0);
+    assert_eq!(hub.value(SALES).await, "[n:south:1 secret:south:1]");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn order_follows_a_row_through_a_scope_that_has_forgotten_it() {
+    let firm = Firm::new(SCOPES).await;
+    let hub = &firm.hub;
+    hub.run("INSERT INTO sale VALUES ('a', 'north', 'her name')").await;
+    for (id, shop) in [("b", "south"), ("c", "east")] {
+        hub.run(&format!("UPDATE sale SET id = '{id}', shop = '{shop}' WHERE code = 'her name'")).await;
+    }
+    hub.run("SELECT gundb.forget('scope/south', 'sale/b')").await;
+    hub.run("SELECT gundb.forget('sale', 'c')").await;
+    assert_eq!(hub.number("SELECT count(*) FROM gundb.event WHERE data::text ~ 'her name'").await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn order_in_the_scope_of_a_living_row_stays_open_while_another_scope_has_its_past() {
     let firm = Firm::new(SCOPES).await;
     let hub = &firm.hub;

@@ -250,7 +250,15 @@ impl<'a> Appending<'a> {
     }
 
     fn count_reverted(&mut self, duplicates: &[Uuid]) -> Result<()> {
-        self.reverted += if_readable(self.site.reader().reverted(&self.import.stream, duplicates))?.len() as u64;
+        let (reader, stream) = (self.site.reader(), &self.import.stream);
+        let mut ids = duplicates.to_vec();
+        // A restore reverts a forgotten event, whose copy then counts in its place.
+        while !ids.is_empty() {
+            let reverted = if_readable(reader.reverted(stream, &ids))?;
+            let copies = Vec::from_iter(reverted.iter().map(gundb_core::forget::restored_id));
+            ids = if_readable(reader.stored_data(stream, &copies))?.into_keys().collect();
+            self.reverted += (reverted.len() - ids.len()) as u64;
+        }
         Ok(())
     }
 
