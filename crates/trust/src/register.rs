@@ -389,6 +389,15 @@ impl Register {
         Ok(found)
     }
 
+    /// Like [`Register::find`], but a revoked site comes before the device that has replaced it.
+    pub fn find_revoked<K: Keyring>(&self, keyring: &K, name: &str) -> Result<SiteId, K::Error> {
+        let named = self.admitted().filter(|admission| admission.data.terms.name == name).map(|one| one.data.site);
+        match Vec::from_iter(BTreeSet::from_iter(named.filter(|site| self.is_revoked(*site)))).as_slice() {
+            [site] => Ok(*site),
+            _ => self.find(keyring, name),
+        }
+    }
+
     /// Like [`Register::named`], but there must be exactly one.
     pub fn find<K: Keyring>(&self, keyring: &K, name: &str) -> Result<SiteId, K::Error> {
         let shown: String = name.chars().take(100).collect();

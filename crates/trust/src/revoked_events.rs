@@ -55,6 +55,8 @@ pub struct RevokedEvent {
     pub is_reverted: bool,
     /// Id of its last revert, or its own.
     last: Uuid,
+    /// The site and the time of each copy of that revert that a person has written.
+    by_hand: Vec<(SiteId, u64)>,
 }
 
 fn meta(event: &Event) -> Meta {
@@ -137,13 +139,16 @@ impl<K: Keyring> Suspects<'_, K> {
 
     /// Returns the state of an event, with the events that are its last revert.
     fn state(&self, event: Event) -> Result<(RevokedEvent, Vec<Event>), K::Error> {
-        let (mut revoked, mut last) = (RevokedEvent { last: event.id, is_reverted: false, event }, Vec::new());
+        let mut revoked = RevokedEvent { last: event.id, is_reverted: false, event, by_hand: Vec::new() };
+        let mut last = Vec::new();
         loop {
             let mut reverts = self.keyring.events_of_id(revoked.event.dot.stream, revert_id(&revoked.last))?;
             reverts.retain(|revert| revert.kind == REVERTED);
             if reverts.is_empty() {
                 return Ok((revoked, last));
             }
+            let by_hand = reverts.iter().filter(|revert| !is_automatic(revert));
+            revoked.by_hand = by_hand.map(|revert| (revert.dot.site, revert.hlc.millis())).collect();
             (revoked.last, revoked.is_reverted, last) = (revert_id(&revoked.last), !revoked.is_reverted, reverts);
         }
     }
@@ -235,7 +240,7 @@ pub fn review<K: Keyring>(keyring: &K) -> Result<Vec<Vec<Change>>, K::Error> {
 /// Returns the revoked events, in total order.
 pub fn list<K: Keyring>(keyring: &K, name: &str) -> Result<Vec<RevokedEvent>, K::Error> {
     let register = Register::read(keyring)?;
-    let site = register.find(keyring, name)?;
+    let site = register.find_revoked(keyring, name)?;
     let named = register.in_force(site).map(|one| one.data.holds.clone()).reduce(|a, b| a.join(&b));
     let named = named.ok_or_else(|| Denial::conflict(format!("site \"{name}\" is not revoked")))?;
     let (suspects, mut found) = (Suspects { keyring, site, after: &named }, Vec::new());
@@ -264,7 +269,7 @@ pub(crate) fn unjudged<K: Keyring>(keyring: &K, register: &Register, site: SiteI
 }
 
 /// Brings revoked events back: all, those with a time before `before_ms`, or those with these ids. Returns their
-/// number. The others count as judged too.
+/// number. The others count as judged too. A person's revert stays, unless the revoked site wrote it after that time.
 pub fn restore<K: Keyring>(keyring: &K, name: &str, before_ms: Option<u64>, ids: Option<&[Uuid]>) -> Decided<u64, K> {
     let mut listed = list(keyring, name)?;
     if let Some(ids) = ids {
@@ -276,14 +281,19 @@ pub fn restore<K: Keyring>(keyring: &K, name: &str, before_ms: Option<u64>, ids:
         }
         listed.retain(|revoked| wanted.contains(&revoked.event.id));
     }
-    listed.retain(|revoked| {
-        revoked.is_reverted && before_ms.is_none_or(|before_ms| revoked.event.hlc.millis() < before_ms)
-    });
+    let site = Register::read(keyring)?.find_revoked(keyring, name)?;
+    let is_before = |ms: u64| before_ms.is_none_or(|before_ms| ms < before_ms);
+    let is_cancelled = |one: &RevokedEvent| one.by_hand.iter().any(|(author, ms)| *author != site || is_before(*ms));
+    listed.retain(|revoked| revoked.is_reverted && is_before(revoked.event.hlc.millis()));
+    if let Some(RevokedEvent { event, last, .. }) = listed.iter().find(|one| ids.is_some() && is_cancelled(one)) {
+        let denial = Denial::conflict(format!("event {} was reverted by hand, and not by the revocation", event.id));
+        return Err(denial.hint(format!("Leave it out. To bring it back all the same, revert {last}.")).into());
+    }
+    listed.retain(|revoked| !is_cancelled(revoked));
     let mut reverts = BTreeMap::<StreamId, Vec<NewEvent>>::new();
     for revoked in &listed {
         reverts.entry(revoked.event.dot.stream).or_default().push(revert(&revoked.event, revoked.last, None));
     }
-    let site = Register::read(keyring)?.find(keyring, name)?;
     let judged = Progress { reviewed: keyring.clock()?.of_site(site), ..Progress::default() };
     let reverts = reverts.into_iter().map(|(stream, reverts)| Change::Revert(stream, reverts));
     Ok((listed.len() as u64, reverts.chain([Change::Note(judged_note(site), Some(json(&judged)))]).collect()))

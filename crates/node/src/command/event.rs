@@ -72,6 +72,12 @@ impl Event {
                 let site = context.site()?;
                 site.define_upcast(&stream, &kind, to_version, &mapping)?;
                 warn_of_paths(context, site.reader(), &stream);
+                if let Some(inviter) = site.reader().distrusting_inviter()? {
+                    context.warn(&format!(
+                        "site \"{inviter}\" ignores this upcast, because it has invited this device with accept = own; \
+                         to give all sites the same rows, define it there too"
+                    ));
+                }
                 site.close()?;
                 let line = format!("{kind}, upcast to version {to_version}");
                 context.out.tell(json!({ "stream": stream, "type": kind, "version": to_version }), line)

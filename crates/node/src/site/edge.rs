@@ -233,13 +233,16 @@ impl SiteReader for Edge {
         view.reads_twice().into_iter().chain(self.unlisted_paths(&view).unwrap_or_default()).collect()
     }
 
+    fn distrusting_inviter(&self) -> Result<Option<String>> {
+        let inviter = self.read_keys(|keys| gundb_trust::distrusting_inviter(keys))?;
+        Ok(inviter.map(|inviter| self.shown().definitions.site_name(inviter).to_string()))
+    }
+
     fn unshared_warning(&self, name: &str) -> Result<Option<String>> {
-        let definitions = self.shown().definitions;
-        if !definitions.own_views.contains(name) {
+        if !self.shown().definitions.own_views.contains(name) {
             return Ok(None);
         }
-        Ok(self.read_keys(|keys| gundb_trust::distrusting_inviter(keys))?.map(|inviter| {
-            let inviter = definitions.site_name(inviter);
+        Ok(self.distrusting_inviter()?.map(|inviter| {
             format!(
                 "site \"{inviter}\" ignores this change of view \"{name}\", because it has invited this device with \
                  accept = own; to give all sites the same rows, define a higher version there"

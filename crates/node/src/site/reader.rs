@@ -65,6 +65,10 @@ pub trait SiteReader {
         Ok(reverted)
     }
 
+    /// Returns the name of the site that has invited this edge node, if it ignores the node's definitions.
+    fn distrusting_inviter(&self) -> Result<Option<String>> {
+        Ok(None)
+    }
     /// Returns a warning if other sites ignore how this edge node has defined or withdrawn a shared view.
     fn unshared_warning(&self, _name: &str) -> Result<Option<String>> {
         Ok(None)

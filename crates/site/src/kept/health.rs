@@ -100,7 +100,7 @@ fn stale(
         (
             REVERTS,
             format!(
-                "cannot follow {count} of dropped events, such as {id}. The reverted events still count in the view. \
+                "cannot follow {count} of dropped events, such as {id}. The view counts those events as it did before. \
                  An event that was forgotten and then restored counts twice"
             ),
         )

@@ -160,6 +160,22 @@ fn revocation_reverts_the_copy_of_an_event_that_another_site_has_restored() {
 }
 
 #[test]
+fn restore_leaves_the_reverts_of_persons() {
+    let [mut hub, mut clinic, mut tablet] = fleet();
+    hub.revoke("tablet");
+    let [good, cancelled, refused, wrong] = [(); 4].map(|()| tablet.write());
+    revert(&mut tablet, cancelled);
+    assert!(clinic.take(&mut tablet, false));
+    revert(&mut clinic, refused);
+    meet(&mut hub, &mut clinic);
+    assert!(hub.decide(|site| revoked_events::restore(site, "tablet", None, Some(&[good, cancelled]))).is_err());
+    assert_eq!(hub.decide(|site| revoked_events::restore(site, "tablet", Some(u64::MAX), None)), Ok(2));
+    revert(&mut hub, revert_id(&revert_id(&wrong)));
+    assert_eq!(hub.decide(|site| revoked_events::restore(site, "tablet", None, None)), Ok(0));
+    assert_eq!([good, cancelled, refused, wrong].map(|id| hub.counts(id)), [true, false, false, false]);
+}
+
+#[test]
 fn word_of_a_device_counts_nowhere_even_if_a_hub_forwards_it() {
     let [mut hub, mut clinic, mut tablet] = fleet();
     assert!(tablet.take(&mut hub, true) && tablet.take(&mut clinic, true));

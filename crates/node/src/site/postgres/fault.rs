@@ -39,7 +39,9 @@ pub fn of_statement(error: tokio_postgres::Error, target: &Target) -> Error {
     let error = Error { sqlstate: Some(code.to_owned()), ..Error::new(kind_of(code), message) };
     match (said.hint(), code) {
         (Some(hint), _) => error.hint(hint),
-        (None, "42501") => error.hint(rights::hint(said.message(), &target.user)),
+        (None, "42501") if !said.message().ends_with(" is revoked") => {
+            error.hint(rights::hint(said.message(), &target.user))
+        }
         (None, "42883") => error.hint("The extension may be older than this program: ALTER EXTENSION gundb UPDATE;"),
         (None, _) => error,
     }
