@@ -4,14 +4,16 @@ use crate::catalog::{self, StreamTable};
 use crate::error::Result;
 use crate::forget::lives::{Life, Lives};
 use crate::forget::log::DatabaseLog;
+use crate::pg::spi;
 use crate::tracking::past::forget::{texts_of, tracked_by};
 use crate::tracking::table::part::own_stream;
 use crate::tracking::table::{Part, Tracked};
 use gundb_core::definitions::ORDER_LIMITED;
 use gundb_core::forget::{self, Limit, Record, Target};
 use gundb_core::log::Log;
-use gundb_core::tracked::{DELETED, PAIRED, other_half};
+use gundb_core::tracked::{CARRIED, DELETED, INSERTED, PAIRED, other_half};
 use gundb_core::{Event, StreamId};
+use pgrx::pg_sys::Oid;
 use std::collections::BTreeSet;
 use uuid::Uuid;
 
@@ -168,7 +170,24 @@ pub fn elsewhere(log: &DatabaseLog, part: &Tracked, key: &str) -> Result<Option<
     let ids = orders.iter().map(|order| order.ids(log)).collect::<Result<Vec<_>>>()?.into_iter().flatten().collect();
     let halves = other_halves(log, &whole, &ids)?.into_iter().map(|(stream, _)| stream.name);
     found.extend(halves.filter(|stream| stream != part.stream_name()));
-    Ok(Some(found))
+    // A recall does not tell whether its order is limited. If it is not, its site gives orders in the other scopes.
+    let is_recalled = !orders.is_empty() && orders.iter().all(|order| order.recalled_by.is_some());
+    Ok(Some(found).filter(|found| found.is_empty() || !is_recalled))
+}
+
+/// Returns the table whose row lives in another scope, if the key of an order for one scope has changes that came late.
+pub fn with_late_changes(log: &DatabaseLog, scope: &StreamTable, order: &Record, key: &str) -> Result<Option<Oid>> {
+    if !forget::is_limited(log, order)? || Lives::new(log, scope.stream).of_key(key)?.iter().any(|it| it.is_alive) {
+        return Ok(None);
+    }
+    Ok(spi::as_owner(|| tracked_by(own_stream(&scope.name, key)?))?.map(|tracked| tracked.table))
+}
+
+/// Returns true if a row has come into a scope by a move, or may have done so before its events were dropped.
+pub fn may_have_come(log: &DatabaseLog, stream: StreamId, key: &str) -> Result<bool> {
+    let events = log.events_of_key(stream, key, usize::MAX)?;
+    let mut inserts = events.iter().filter(|event| event.kind == INSERTED).peekable();
+    Ok(if inserts.peek().is_some() { inserts.any(is_paired) } else { events.iter().any(|it| it.kind == CARRIED) })
 }
 
 /// Returns true if two streams are scopes with one value, in any groups.

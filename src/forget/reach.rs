@@ -7,7 +7,8 @@ use crate::error::{Error, Failure, Result, state};
 use crate::forget::claims::{Claims, FormerChild, Parent, Referrers};
 use crate::forget::lives::{Lives, events_of_key};
 use crate::forget::log::DatabaseLog;
-use crate::forget::moved::{are_of_one_scope, former_places, is_past};
+use crate::forget::moved::{are_of_one_scope, former_places, is_past, may_have_come};
+use crate::pg::spi;
 use crate::tracking;
 use crate::tracking::past::forget::{key_of, property_at, tracked_by, values_of_key};
 use crate::tracking::past::untracked_tables;
@@ -472,7 +473,7 @@ pub fn warn_of_dropped_past(tracked: &Tracked, places: &[(StreamTable, String)])
     let with_holes = catalog::holes(None)?.into_iter().map(|hole| hole.anchor.stream);
     let others = with_holes.filter(|id| places.iter().all(|(stream, _)| stream.stream != *id)).collect();
     if tracked.parts_among(|| Ok(Some(others)))?.is_empty() {
-        return Ok(());
+        return warn_of_former_scope(tracked, places);
     }
     crate::pg::boundary::warning_with_hint(
         format!(
@@ -480,6 +481,19 @@ pub fn warn_of_dropped_past(tracked: &Tracked, places: &[(StreamTable, String)])
             tracked.stream
         ),
         "If the row was ever in another scope, give the order also at a site with that scope's whole history.",
+    )
+}
+
+/// Warns at a site other than the hub if a row may have come from a scope that it lacks.
+fn warn_of_former_scope(tracked: &Tracked, places: &[(StreamTable, String)]) -> Result<()> {
+    let ([(stream, key)], own) = (places, tracking::table::declarations::own_sites()?) else { return Ok(()) };
+    let is_hub = tracked.declarations.origin.is_some_and(|origin| own.contains(&origin));
+    if is_hub || !spi::with_latest_snapshot(|| may_have_come(&DatabaseLog::for_reading()?, stream.stream, key))? {
+        return Ok(());
+    }
+    crate::pg::boundary::warning_with_hint(
+        format!("the row may have come from another scope of \"{}\", whose sites then keep its past", tracked.stream),
+        "Give the order also at the hub, and follow its warnings.",
     )
 }
 

@@ -30,15 +30,23 @@ pub type Tables = BTreeMap<String, BTreeSet<String>>;
 /// Gives the requests of a stream the tables that hold them up.
 pub fn add_obstacles(log: &DatabaseLog, stream: &StreamTable, requests: &mut [Request]) -> Result<()> {
     let of_stream = || requests.iter().filter(|request| request.first.dot.stream == stream.stream);
-    let (mut keys, mut unrestored) = (BTreeSet::new(), BTreeSet::new());
+    let (mut keys, mut unrestored, mut late) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
     for Request { first, .. } in of_stream() {
         let Some(key) = &first.key else { continue };
         // Rows may refer to a new life of the key.
         let is_gone = log.events_of_key(stream.stream, key, 1)?.is_empty();
         keys.extend(is_gone.then(|| key.clone()));
         unrestored.extend((is_gone || first.decision != Some(Decision::Approve)).then(|| key.clone()));
+        if !is_gone && first.decision != Some(Decision::Approve) && first.keep.is_empty() {
+            late.extend(log.reading(|| moved::with_late_changes(log, stream, first, key))?.map(|table| (key, table)));
+        }
     }
     let mut tables = log.reading(|| search(&stream.name, &keys, &unrestored))?.0;
+    for (key, table) in late {
+        let (label, scope) = (catalog::quoted_table(table)?, &stream.name);
+        let remark = "which the moved row lacks; repeat them there, then give the order for that scope again";
+        tables.entry(key.clone()).or_default().insert(format!("{label} (late changes in {scope}, {remark})"));
+    }
     let waiting = waiting_keys(stream.stream, of_stream().flat_map(|request| &request.records));
     for key in log.reading(|| catalog::noted_references(stream.stream))?.into_iter().filter_map(|event| event.key) {
         // The worker has yet to see that the last row is gone.

@@ -97,8 +97,29 @@ sql_function! {
             let hint = "The check retention of gundb.health names the streams that lack any.";
             return Err(Error::new(state::WRONG_STATE, message).hint(hint).into());
         };
+        if Site.in_snapshot(|| keeps_closed_history(name))? {
+            boundary::warning_with_hint(
+                format!("this site keeps events of \"{name}\" from before the gap, which orders to forget may have missed"),
+                "Repeat here the orders that were given meanwhile, or set a retention, which drops those events.",
+            )?;
+        }
         Ok(ret::int8(clock_at::time_of(before)))
     }
+}
+
+/// Returns true if this site will keep events of a table that come before a gap. An order from a site that has dropped
+/// them names only their carried row, and may have lost its key.
+fn keeps_closed_history(name: &str) -> Result<bool> {
+    let log = DatabaseLog::for_reading()?;
+    let settings = gundb_core::retention::Settings::read(&log)?;
+    for stream in retention::with_scopes(&Site, name)? {
+        let holes = catalog::holes(Some(gundb_core::StreamId::of_name(&stream)))?;
+        let is_kept = holes.iter().any(|hole| hole.first > 1) && settings.of(&stream).keep_ms.is_none();
+        if is_kept && gundb_core::retention::is_tracked(&log, &stream)? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 sql_function! {

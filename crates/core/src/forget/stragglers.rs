@@ -11,7 +11,7 @@ use super::request::{events_about, named_by};
 use super::{EVENTS_MAX, Keep, Record, Request, by_dot, has_seen, is_order, is_shortened, originals_of};
 use crate::fold::{REVERTED, revert_id};
 use crate::log::Log;
-use crate::tracked::{CARRIED, Carried, INSERTED, LATE, PAIRED};
+use crate::tracked::{CARRIED, Carried, DELETED, INSERTED, LATE, PAIRED, UPDATED};
 use crate::{Dot, Event, Hlc};
 
 /// Returns the dots of the stragglers of each request.
@@ -66,15 +66,21 @@ pub(super) fn find_stragglers<L: Log>(log: &L, request: &Request, of_key: &[&Req
         return Ok(stragglers);
     }
     let mut stragglers = not_taken(log, request, stragglers)?;
-    // An order for one scope is for the row's past there, so a row that has come back meanwhile stays.
+    if stragglers.is_empty() || !is_limited(log, first)? {
+        return Ok(stragglers);
+    }
+    // An order for one scope is for the row's past there. A row that has come back meanwhile stays, and so does a
+    // change that the living row lacks, until a person has looked at it.
+    let Some(order) = log.event(&first.dot)? else { return Ok(stragglers) };
+    let known = log.epoch_clock(&order.epoch_id())?.unwrap_or_default();
     let is_return = |event: &&Event| event.kind == INSERTED && object(&event.meta).get(PAIRED).is_some();
     let returns = Vec::from_iter(stragglers.iter().filter(is_return).map(|event| (event.dot, event.hlc)));
-    if !returns.is_empty() && is_limited(log, first)? {
-        stragglers.retain(|event| {
-            let context = contexts.get(&event.epoch_id()).cloned().unwrap_or_default();
-            !returns.iter().any(|(dot, hlc)| *dot == event.dot || has_seen(event, &context, dot, *hlc))
-        });
-    }
+    stragglers.retain(|event| {
+        let context = contexts.get(&event.epoch_id()).cloned().unwrap_or_default();
+        let is_change = [UPDATED, DELETED].contains(&event.kind.as_str()) && !is_shortened(event);
+        (!is_change || has_seen(&order, &known, &event.dot, event.hlc))
+            && !returns.iter().any(|(dot, hlc)| *dot == event.dot || has_seen(event, &context, dot, *hlc))
+    });
     Ok(stragglers)
 }
 

@@ -231,6 +231,38 @@ async fn row_that_comes_back_survives_the_order_for_its_past_and_the_undoing_of_
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn order_for_one_scope_stays_open_for_a_change_that_the_moved_row_lacks() {
+    let firm = Firm::new(SCOPES).await;
+    let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
+    forget_at_once(&firm).await;
+    cut(&north).await;
+    north.run("UPDATE sale SET code = 'peanuts'").await;
+    hub.run(MOVE).await;
+    let forget = "SELECT gundb.forget_all('sale/n', '{scope/north}')";
+    hub.run(forget).await;
+    heal(&north).await;
+    until_says(hub, "SELECT string_agg(message, '') FROM gundb.problem", "late changes in scope/north").await;
+    let late = "SELECT count(*) FROM gundb.event WHERE data::text ~ 'peanuts'";
+    assert_eq!(hub.number(late).await, 1);
+    hub.run(forget).await;
+    until_destroyed(hub, &north).await;
+    assert_eq!((north.number(late).await, hub.value(SALES).await.as_str()), (0, "[n:south:1 secret:south:1]"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn order_for_one_scope_ends_at_a_site_that_has_lost_that_scope() {
+    let firm = Firm::new(SCOPES).await;
+    let (hub, district) = (&firm.hub, firm.shop("district", "north,south").await);
+    forget_at_once(&firm).await;
+    hub.run("SELECT gundb.grant_scope('district', 'north', withdraw => true)").await;
+    until_says(&district, "SELECT message FROM gundb.check_health('tables')", "No peer sends scope/north").await;
+    hub.run(MOVE).await;
+    hub.run("SELECT gundb.forget_all('sale/n', '{scope/north}')").await;
+    until_destroyed(hub, &district).await;
+    until_says(&district, SALES, "[n:south:1 secret:south:1]").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn undone_order_for_one_scope_leaves_no_half_of_a_move() {
     let firm = Firm::new(SCOPES).await;
     let hub = &firm.hub;
