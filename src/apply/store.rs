@@ -12,6 +12,7 @@ use crate::pg::{spi, subtransaction};
 use crate::state::change_log::{self, Change};
 use crate::state::shared::DatabaseSlot;
 use crate::state::{last_writers, replica_mode};
+use crate::tracking::keys::returned_numbers;
 use gundb_core::apply::Receiver;
 use gundb_core::{Clock, Dot, Event, Hlc, Lane, SiteId, StreamId};
 use pgrx::PgMemoryContexts;
@@ -73,6 +74,7 @@ pub fn store<'a>(local: &LocalState, events: impl Iterator<Item = &'a Event>) ->
             }
         }
     }
+    returned_numbers::pass(&returned)?;
     returned_work::note(&returned)
 }
 

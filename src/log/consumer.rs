@@ -7,7 +7,7 @@
 use crate::error::{Error, Result, state};
 use crate::log::query::Query;
 use crate::log::read::Found;
-use crate::log::{closed, heads, read};
+use crate::log::{closed, heads, read, returned_work};
 use crate::pg::call::{Call, ret};
 use crate::pg::rewrite;
 use crate::pg::scan::Visibility;
@@ -65,6 +65,10 @@ sql_function! {
         let types = call.text_array(2)?;
         catalog::create_consumer(name, stream, types.as_deref(), &position)?;
         warn_of_dropped(name, stream, &position)?;
+        if let Some(hint) = returned_work::doubt_of_new_consumer()?.filter(|_| position.is_empty()) {
+            let message = format!("consumer \"{name}\" may repeat work that has come back to this site after a restore");
+            boundary::warning_with_hint(message, hint)?;
+        }
         if let Some((stream, types)) = stream.zip(types) {
             closed::tell_undefined(stream, types.iter().map(String::as_str))?;
         }

@@ -5,11 +5,12 @@
 
 use crate::catalog::{self, EarlierConsumer, quote_literal};
 use crate::error::Result;
-use crate::log::heads;
+use crate::log::{heads, run};
 use crate::pg::scan::Visibility;
 use crate::pg::spi;
 use gundb_core::definitions::SEQUENCE_DECLARED;
 use gundb_core::health::{Problem, returned_work};
+use gundb_core::milliseconds::DAY_MS;
 use gundb_core::stream_name::system_stream;
 use gundb_core::{Clock, Event, Hlc};
 use std::collections::BTreeSet;
@@ -19,6 +20,16 @@ pub fn lost_sequence(declared: Hlc) -> String {
     format!("lost sequence {declared}")
 }
 
+/// Name of the note with the time at which own events have last come back.
+const RETURNED_AT: &str = "work returned";
+
+/// Returns the hint for a new consumer, if its work from before a restore may have come back within the last week.
+pub fn doubt_of_new_consumer() -> Result<Option<&'static str>> {
+    let note = if catalog::Feature::Keys.is_installed() { catalog::trust_note(RETURNED_AT)? } else { None };
+    let is_recent = note.and_then(|ms| ms.parse::<u64>().ok()).is_some_and(|ms| run::now_ms() < ms + 7 * DAY_MS);
+    Ok(is_recent.then_some("If it existed before the restore, move it past what it has done: gundb.seek_consumer()."))
+}
+
 /// Runs when own events have come back.
 pub fn note(events: &[&Event]) -> Result<()> {
     let (definitions, work): (Vec<&Event>, Vec<_>) = events.iter().partition(|it| it.dot.stream == system_stream());
@@ -26,6 +37,9 @@ pub fn note(events: &[&Event]) -> Result<()> {
         catalog::set_trust_note(&lost_sequence(event.hlc), Some("true"))?;
     }
     let Some(since) = work.iter().map(|event| event.hlc).min() else { return Ok(()) };
+    if catalog::Feature::Keys.is_installed() {
+        catalog::set_trust_note(RETURNED_AT, Some(&run::now_ms().to_string()))?;
+    }
     // The events that the work has read may come back after it.
     let mut seen = Clock::new();
     for epoch in BTreeSet::from_iter(work.iter().map(|event| event.epoch_id())) {
@@ -35,7 +49,7 @@ pub fn note(events: &[&Event]) -> Result<()> {
     let named = catalog::returned_work()?;
     for consumer in catalog::consumers_before(since)? {
         let is_new = named.iter().all(|(name, _)| *name != consumer.name);
-        if is_new && (consumer.has_moved || has_unread(&consumer, &seen)?) {
+        if is_new && (consumer.may_have_worked || has_unread(&consumer, &seen)?) {
             catalog::set_returned_work(&consumer.name, Some(since))?;
         }
     }

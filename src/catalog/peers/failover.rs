@@ -32,20 +32,21 @@ pub struct EarlierConsumer {
     pub name: String,
     pub stream: Option<String>,
     pub position: Clock,
-    /// True if it has moved after that time.
-    pub has_moved: bool,
+    /// True if it has moved after that time, or has parked events.
+    pub may_have_worked: bool,
 }
 
 /// Returns the consumers that were created before a stamp.
 pub fn consumers_before(stamp: Hlc) -> Result<Vec<EarlierConsumer>> {
-    let statement = "SELECT name, stream, position, coalesce(moved > at, false)
+    let statement = "SELECT name, stream, position,
+                            coalesce(moved > at, false) OR name IN (SELECT consumer FROM gundb.consumer_parked)
                        FROM gundb.consumer_state, pg_catalog.to_timestamp($1 / 1000.0) at WHERE created < at + '1 ms'";
     let consumer = |row: Row| {
         Some(EarlierConsumer {
             name: row.text(1)?,
             stream: row.text(2),
             position: row.clock(3).ok()??,
-            has_moved: row.bool(4)?,
+            may_have_worked: row.bool(4)?,
         })
     };
     let args = [arg::int8(stamp.millis().cast_signed())];

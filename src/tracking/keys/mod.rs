@@ -7,6 +7,7 @@
 //! | `after_restore` | keys that were given out after a backup |
 //! | `interleaved` | keys of other sites that arrive, and keys that were drawn out of turn |
 //! | `ranges` | sequences that count in this site's range |
+//! | `returned_numbers` | their numbers that come back after a restore |
 //! | `series` | columns that do so |
 //! | `default_sequences` | the sequences that defaults reach |
 //! | `setval` | `setval` for a divided sequence |
@@ -17,5 +18,6 @@ pub mod interleaved;
 pub mod ledger;
 pub mod own_keys;
 pub mod ranges;
+pub mod returned_numbers;
 pub mod series;
 pub mod setval;

@@ -175,6 +175,13 @@ impl Ranged {
         Ok(all.filter(|one| is_named(&self.options, one)).map(|one| one.sequence).collect())
     }
 
+    /// Returns the sequences that count in this site's range.
+    pub fn confined(&self) -> Result<Vec<SchemaSequence>> {
+        let mut all = if self.range.is_some() { candidates(&self.schema, &self.options)? } else { Vec::new() };
+        all.retain(|one| is_named(&self.options, one) && self.confines(&one.sequence));
+        Ok(all)
+    }
+
     /// Returns true if a sequence gives no number of another site.
     pub fn confines(&self, sequence: &Sequence) -> bool {
         sequence.bounds == sequence.bounds_for(self.range.map(Range::block))

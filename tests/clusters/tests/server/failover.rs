@@ -340,6 +340,35 @@ async fn health_names_a_consumer_whose_input_was_lost_too() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn health_names_a_consumer_that_had_only_a_parked_event() {
+    let mut firm = Firm::new(&Postgres::fifteen()).await;
+    firm.shop.run(SELL).await;
+    sync(&firm.shop).await;
+    firm.hub.run("SELECT gundb.park('book', stream, id, 'later') FROM gundb.consume_next('book')").await;
+    let standby = firm.standby("standby").await;
+    standby.stop(Stop::Fast);
+    firm.hub.run("UPDATE counter SET total = 100").await;
+    comes_to(&firm.shop, "SELECT total FROM counter", "100").await;
+    firm.promote(standby, Stop::Immediate, None).await;
+    let named = "SELECT concat(string_agg(subject, ' ')) FROM gundb.problem WHERE code = 'consumer_work_returned'";
+    comes_to(&firm.hub, named, "book").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sequence_passes_the_numbers_that_come_back_beyond_its_skip() {
+    let mut firm = Firm::new(&Postgres::fifteen()).await;
+    firm.hub.run("ALTER TABLE invoice ALTER no SET DEFAULT nextval('receipt_no')").await;
+    let standby = firm.standby("standby").await;
+    standby.stop(Stop::Fast);
+    firm.hub.run("SELECT count(nextval('receipt_no')) FROM generate_series(1, 30000)").await;
+    firm.hub.run("INSERT INTO invoice DEFAULT VALUES").await;
+    comes_to(&firm.shop, "SELECT max(no) FROM invoice", "30001").await;
+    firm.promote(standby, Stop::Immediate, None).await;
+    comes_to(&firm.hub, "SELECT count(*) FROM invoice", "1").await;
+    assert!(firm.hub.number("SELECT nextval('receipt_no')").await > 30001);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn sequences_whose_ranges_were_lost_skip_when_those_come_back() {
     let mut firm = Firm::new(&Postgres::fifteen()).await;
     firm.hub.run("CREATE SEQUENCE credit_no").await;
