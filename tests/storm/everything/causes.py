@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 
 from storm.everything.judge import Complaint, Fault, Sight
-from storm.everything.ledger import Key, Ledger, Write
+from storm.everything.ledger import Key, Ledger, Write, rows_of, scope_of
 
 
 def false_alarms(ledger: Ledger, sights: Mapping[str, Sight], has_old_site: bool) -> Iterator[Complaint]:
@@ -35,9 +35,9 @@ def caused_codes(ledger: Ledger, sight: Sight, hub: Sight, has_old_site: bool) -
             for drop in ledger.of_action("drop_column")
             for write in ledger.writes
         ),
-        "order_incomplete": ledger.orders,
+        "order_incomplete": ledger.orders and (ledger.restored or has_missed_rows(ledger)),
         # An order that cannot pass a filter is repeated by south, whose word alone destroys nothing.
-        "order_stuck": ledger.orders and ledger.has_withdrawn,
+        "order_stuck": ledger.has_withdrawn and "south" in forgotten_scopes(ledger),
         "write_after_cut": ledger.is_cut and ledger.restored,
         "scope_not_sent": sight.withdrawn,
         "changes_unsent": any(write.parts and write.marker in sight.seen - hub.seen for write in ledger.writes),
@@ -60,6 +60,22 @@ def is_before_script(ledger: Ledger, write: Write) -> bool:
     is_later = write.columns is not None and "label" in write.columns
     scripts = ledger.of_action("fill_column")
     return not is_later and any(write is not script and write.marker not in script.sure for script in scripts)
+
+
+def has_missed_rows(ledger: Ledger) -> bool:
+    """Returns whether a forgotten row has been in several places, or has a write that an order may not have seen."""
+    forgotten = ledger.forgotten()
+    return any(
+        write.moved & forgotten or (write.keys & forgotten and write.marker not in order.sure)
+        for order in ledger.orders.values()
+        for write in ledger.writes
+        if write is not order
+    )
+
+
+def forgotten_scopes(ledger: Ledger) -> set[str | None]:
+    forgotten = ledger.forgotten()
+    return {scope_of(row) for write in ledger.writes for key, row in rows_of(write.after) if key in forgotten}
 
 
 def has_orphans(sight: Sight) -> bool:
