@@ -129,9 +129,10 @@ pub fn before_rows() -> Result<()> {
 /// Appends the transaction's step, after the events of its rows.
 pub fn before_commit() -> Result<()> {
     let is_due = |draft: &Draft| !draft.parts.is_empty() || draft.has_written_list;
-    let Some(mut draft) = transaction::with(|t| t.step.take()).filter(|it| is_due(it) || it.segment.is_some()) else {
-        return Ok(());
-    };
+    let Some(mut draft) = transaction::with(|t| t.step.take()) else { return Ok(()) };
+    if !is_due(&draft) && draft.segment.is_none() {
+        return warn_of_backfill(&draft);
+    }
     spi::with_latest_snapshot(|| {
         if catalog::find_extension()?.is_none() || !catalog::Feature::SchemaNotes.is_installed() {
             return Ok(());
@@ -145,6 +146,15 @@ pub fn before_commit() -> Result<()> {
 thread_local! {
     /// Tables that are known not to be lists of migrations.
     static NO_LISTS: RefCell<HashSet<Oid>> = RefCell::default();
+    /// The tables that this session has altered for followers since it last wrote rows.
+    static ALTERED: RefCell<Vec<Oid>> = RefCell::default();
+}
+
+/// Warns of an UPDATE that follows the change of its table, as in a migration without BEGIN.
+fn warn_of_backfill(Draft { written, statement, .. }: &Draft) -> Result<()> {
+    let mut tables = if written.is_empty() { Vec::new() } else { ALTERED.take() };
+    tables.retain(|table| written.contains(table) && !statement.inserted.contains(table));
+    if tables.is_empty() { Ok(()) } else { spi::with_latest_snapshot(|| warn_of_written_rows(&tables)) }
 }
 
 fn has_written_list(tables: &[Oid]) -> Result<bool> {
@@ -170,7 +180,8 @@ fn append_step(
     }
     let plan = Plan::read()?;
     require_all_steps(&plan)?;
-    if status::has_followers(plan.role.own)? {
+    let has_followers = status::has_followers(plan.role.own)?;
+    if has_followers {
         warn_of_written_rows(&written)?;
     }
     before.iter_mut().try_for_each(|before| removal::at_commit(before, plan.position().number + 1))?;
@@ -182,6 +193,11 @@ fn append_step(
         {
             body.untracked.extend(untracked_tables::was_tracked(table.oid)?.then(|| table.name.clone()));
         }
+        let is_bare = has_followers && written.is_empty() && body.parts.iter().all(|part| part.written.is_none());
+        ALTERED.with_borrow_mut(|altered| {
+            altered.retain(|_| is_bare);
+            altered.extend(old.iter().filter(is_altered).filter(|_| is_bare).map(|table| table.oid));
+        });
         tables = changes_since(old, now)?;
     }
     starting_at(plan.entries.append(Kind::Step, plan.position(), tables, &body)?).write()

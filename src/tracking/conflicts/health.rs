@@ -90,7 +90,8 @@ fn problem(counts: &ConflictCounts) -> Result<Option<Problem>> {
     let literal = catalog::quote_literal(&label);
     let look = format!("SELECT * FROM gundb.table_conflicts({literal}) WHERE kind = 'overlap';");
     let problem = problem.about(label).figure("rows", rows).command("List them by", look).advise(
-        "gundb.transaction_of(other) shows what else a transaction did. Correct that in the application, at one site.",
+        "gundb.transaction_of(other) and (winner) show what else the transactions did. Correct that in the application, \
+         at one site.",
     );
     Ok(Some(problem.command("Then run", format!("SELECT gundb.close_conflicts({literal});"))))
 }

@@ -73,7 +73,12 @@ pub fn problems() -> Result<Vec<Problem>> {
             let rows = quantity(last.unsigned_abs(), "row");
             let message = format!("Rule \"{name}\" of {label} was broken in {rows} at {time}{before}.");
             let problem = Problem::warning(Code::RuleBroken, message).about(&label).figure("rows", last.unsigned_abs());
-            found.push(problem.observed(checked_ms).command("At one site, correct the rows that this lists:", &query));
+            let problem =
+                problem.observed(checked_ms).command("At one site, correct the rows that this lists:", &query);
+            found.push(problem.advise(
+                "Advice guesses rules from rows. If the application does not keep this one, give the table's option \
+                 without it, by gundb.track_schema.",
+            ));
         }
         match obstacle {
             Some(why) if why != PENDING => {

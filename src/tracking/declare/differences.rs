@@ -126,11 +126,13 @@ pub fn write(tracked: &Tracked, anyway: &[String]) -> Result<u64> {
 }
 
 /// Appends events for the rows that have another value than the first in these columns, although no event speaks of
-/// them. `otherwise` stands for a first value that does not exist. Returns the keys of those rows.
+/// them. `otherwise` stands for a first value that does not exist. The events name a `step` that has computed the
+/// values from their rows. Returns the keys of those rows.
 pub fn write_unspoken(
     tracked: &Tracked,
     properties: &[String],
     otherwise: &str,
+    step: Option<u32>,
 ) -> Result<BTreeMap<Part, Vec<String>>> {
     let mut written = BTreeMap::<_, Vec<_>>::new();
     if properties.is_empty() {
@@ -150,7 +152,8 @@ pub fn write_unspoken(
         }
         // Other sites may have given the row a value long ago, whose event waits for this step.
         let id = made_up::next_id(history).filter(|_| step::running() == Some(Runner::Follower));
-        Ok(data.map(|data| RowEvent { id, ..RowEvent::new(UPDATED, key.to_owned(), data) }))
+        let meta = step.map(|step| format!("{{\"{}\": {step}}}", gundb_core::tracked::STEP));
+        Ok(data.map(|data| RowEvent { id, meta, ..RowEvent::new(UPDATED, key.to_owned(), data) }))
     })?;
     Ok(written)
 }

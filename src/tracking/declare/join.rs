@@ -36,7 +36,7 @@ pub fn give_rows(tracked: &Tracked, only_here: &[String], theirs: bool) -> Resul
         joiner.differences.refuse()?;
     }
     joiner.warn_of_closed_history()?;
-    write_unspoken(tracked, only_here, "null").map(drop)
+    write_unspoken(tracked, only_here, "null", None).map(drop)
 }
 
 /// Compares the rows of a table, or of a new partition, with the history.

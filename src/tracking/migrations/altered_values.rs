@@ -5,6 +5,7 @@
 use crate::catalog::{self, RowEvent};
 use crate::error::{Error, Failure, Result, state};
 use crate::pg::boundary;
+use crate::pg::guc::GucGuard;
 use crate::state::step::{self, Runner};
 use crate::state::transaction;
 use crate::tracking::declare::differences;
@@ -57,7 +58,10 @@ pub fn share_columns(before: &Tracked, now: &Tracked, origin: SiteId) -> Result<
         merge::rewrite_all(&now, Some(&replaced))?;
     }
     // This comes first, since a row that is written again gets the first value in place of its own.
-    let written = differences::write_unspoken(&now, &varying, ANYTHING_ELSE)?;
+    let was_generated = now.all_columns().filter(is_new).any(|column| column.place < before.width);
+    let is_author = step::running() != Some(Runner::Follower);
+    let step = transaction::with(|t| t.step.as_ref()?.number).filter(|_| was_generated && is_author);
+    let written = differences::write_unspoken(&now, &varying, ANYTHING_ELSE, step)?;
     doubt_numbers(&now, &varying, written)?;
     if !known.is_empty() {
         merge::rewrite_spoken(&now, &known)?;
@@ -151,7 +155,9 @@ fn judge(content: &mut Content, number: usize, new: &Column, old: &Column, json:
     };
     let is_spelt_by =
         |column| text.as_ref().map_or(Ok(true), |text| shown(column, text).map(|it| it.as_ref() == Some(text)));
-    Ok(if is_as_told && holds(new, old)? {
+    Ok(if is_ambiguous(new, json)? {
+        Cast::Computed
+    } else if is_as_told && holds(new, old)? {
         Cast::Faithful
     } else if new.is_stale || !holds(old, new)? || is_spelt_by(new)? && !is_spelt_by(old)? {
         Cast::Outdated
@@ -160,9 +166,22 @@ fn judge(content: &mut Content, number: usize, new: &Column, old: &Column, json:
     })
 }
 
+/// Returns true if sites would read a text as different dates, each by its DateStyle.
+fn is_ambiguous(column: &Column, json: &str) -> Result<bool> {
+    let has_date = [pg_sys::DATEOID, pg_sys::TIMESTAMPOID, pg_sys::TIMESTAMPTZOID].contains(&column.base.0);
+    let begins_with_year = |text: &str| text.bytes().take_while(u8::is_ascii_digit).count() == 4;
+    let Some(text) = own_text(json).filter(|text| has_date && !begins_with_year(text)) else { return Ok(false) };
+    let read = |style| {
+        let _style = GucGuard::new(c"DateStyle", style);
+        shown(column, &text)
+    };
+    Ok(read(c"ISO, DMY")? != read(c"ISO, MDY")?)
+}
+
 fn cast_computes(tracked: &Tracked, column: &Column, key: &str, event: &str, cast: &str) -> Result<Failure> {
     let (label, name) = (catalog::quoted_table(tracked.table)?, &column.name);
     let first_choice = match column.base.0 {
+        _ if is_ambiguous(column, event)? => "First give the dates the form 2026-04-03, by an UPDATE.".to_owned(),
         _ if column.is_time => "If the times are meant as UTC, run SET LOCAL TimeZone = 'UTC'; first.".to_owned(),
         pg_sys::FLOAT8OID => {
             format!("To keep the digits, write USING {}::text::float8.", catalog::quote_identifier(name))

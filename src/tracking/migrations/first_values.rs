@@ -137,7 +137,7 @@ pub fn decide(tracked: &Tracked, origin: SiteId) -> Result<u64> {
     let decided = Vec::from_iter(proposals.keys().cloned());
     publish(tracked, origin, proposals)?;
     let tracked = reread(tracked)?;
-    let written = differences::write_unspoken(&tracked, &decided, ANYTHING_ELSE)?;
+    let written = differences::write_unspoken(&tracked, &decided, ANYTHING_ELSE, None)?;
     mark_fresh(&tracked, tracked.columns.iter().filter(|column| decided.contains(&column.property)))
         .map(|()| written.values().map(|keys| keys.len() as u64).sum())
 }

@@ -164,7 +164,8 @@ impl<'c, C: Causality> History<'c, C> {
     }
 
     /// Returns, as overlaps, the doubts of steps, and the updates that are concurrent with a step's change.
-    /// Such an update is none if the step's last change of the row has seen it, since that is the one that shows.
+    /// Such an update is none if the step's last change of the row has seen it, since that is the one that shows. A
+    /// column that both have written must have been converted again itself.
     /// So are the additions of one step at two sites.
     /// Times, and columns of which `is_quiet` holds, do not count.
     pub fn beside_steps(&self, is_quiet: impl Fn(&str) -> bool) -> Vec<(RowConflict<'_>, Loss)> {
@@ -188,7 +189,14 @@ impl<'c, C: Causality> History<'c, C> {
         let mut found = Vec::new();
         for step in steps.iter().filter(|step| !is_gone || step.action == Action::Delete) {
             let last = steps.iter().rfind(|again| again.step == step.step).unwrap_or(step);
-            let is_missed = |write: &&&Change| !knew(write, step) && !knew(last, write);
+            let is_converted = |write: &Change, column: &str| {
+                steps.iter().any(|again| again.step == step.step && knew(again, write) && again.writes_to(column))
+            };
+            let has_unconverted = |write: &Change| {
+                let mut columns = write.write().into_iter().flat_map(|it| it.columns());
+                columns.any(|column| !is_quiet(column) && step.writes_to(column) && !is_converted(write, column))
+            };
+            let is_missed = |write: &&&Change| !knew(write, step) && (!knew(last, write) || has_unconverted(write));
             found.extend(
                 writes.iter().filter(is_missed).map(|write| RowConflict::of_whole(ConflictKind::Overlap, step, write)),
             );
@@ -219,6 +227,10 @@ impl<'c, C: Causality> History<'c, C> {
 }
 
 impl Change {
+    fn writes_to(&self, column: &str) -> bool {
+        self.write().is_some_and(|write| write.columns().any(|it| it == column))
+    }
+
     /// Returns true for the insert of an application. A first row and a copy have ids that follow from something.
     pub(super) fn is_new_row(&self) -> bool {
         let is_plain = self.carried.is_none() && self.was.is_none() && !self.is_paired && self.step.is_none();

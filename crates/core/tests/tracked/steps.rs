@@ -92,6 +92,19 @@ fn write_that_is_concurrent_with_a_step_is_a_loss_unless_it_is_quiet() {
 }
 
 #[test]
+fn write_is_a_loss_if_the_step_has_converted_only_another_column_again() {
+    let mut network = with_a_row();
+    network.write(TOKYO, UPDATED, json!({"phone": "555"}));
+    network.write(TOKYO, UPDATED, json!({"price": 2}));
+    network.append(PARIS, network.new_id(), UPDATED, json!({"cents": 100, "phone": "unknown"}), json!({STEP: 1}));
+    network.meet();
+    network.append(TOKYO, network.new_id(), UPDATED, json!({"cents": 200}), json!({STEP: 1}));
+    let history = network.history();
+    let losses = history.beside_steps(|_| false);
+    assert_eq!(Vec::from_iter(losses.iter().map(|(one, _)| &*one.other.write().unwrap().values[0].0)), ["phone"]);
+}
+
+#[test]
 fn write_is_a_loss_if_only_an_overwritten_conversion_has_seen_it() {
     let mut network = with_a_row();
     let convert = |network: &mut Network, site, total| {

@@ -32,6 +32,7 @@ pub fn problems(tracked: &Tracked, label: &str) -> Result<Vec<Problem>> {
         let lead =
             "Unless the parent is in gundb.pending, revert its delete, or change or forget the rows that this lists:";
         let mut problem = Problem::warning(Code::Orphans, message).figure("rows", orphans).command(lead, &list);
+        problem = problem.advise("If you revert a delete, gundb.transaction_of shows what else was deleted with it.");
         if tracked.is_divided() {
             problem =
                 problem.advise("If the parent has moved to another scope, UPDATE the row at the hub, and it follows.");

@@ -100,7 +100,7 @@ async fn late_follower_keeps_the_value_that_a_default_has_given_elsewhere() {
     pair.until_north("1 done").await;
     until(north, "SELECT gundb.sync_now('hub')").await;
     let code = "SELECT code FROM product WHERE name = 'own'";
-    let earliest = "SELECT data->>'code' FROM tracked.product
+    let earliest = "SELECT data->>'code' FROM gundb.event
                      WHERE data ? 'code' AND key = (SELECT id::text FROM product WHERE name = 'own') ORDER BY hlc LIMIT 1";
     hub.run("RESET ROLE").await;
     let earliest = hub.value(earliest).await;
@@ -108,6 +108,22 @@ async fn late_follower_keeps_the_value_that_a_default_has_given_elsewhere() {
         until_says(site, code, &earliest).await;
     }
     assert_eq!(hub.number("SELECT count(*) FROM gundb.table_conflicts('product')").await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn write_beside_the_end_of_a_generated_column_warns() {
+    let pair = recording().await;
+    let Pair { hub, north, .. } = &pair;
+    hub.run("INSERT INTO product (name, price) VALUES ('tea', 5)").await;
+    hub.run("ALTER TABLE product ADD gross numeric GENERATED ALWAYS AS (price * 2) STORED").await;
+    pair.until_north("1 done").await;
+    until(north, "SELECT gundb.sync_now('hub')").await;
+    pair.cut().await;
+    north.run("UPDATE product SET price = 11 WHERE name = 'tea'").await;
+    hub.run("ALTER TABLE product ALTER gross DROP EXPRESSION").await;
+    pair.heal().await;
+    hub.run("RESET ROLE").await;
+    until_says(hub, "SELECT string_agg(code, ' ') FROM gundb.problem", "step_missed_write").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
