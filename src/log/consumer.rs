@@ -65,7 +65,8 @@ sql_function! {
         let types = call.text_array(2)?;
         catalog::create_consumer(name, stream, types.as_deref(), &position)?;
         warn_of_dropped(name, stream, &position)?;
-        if let Some(hint) = returned_work::doubt_of_new_consumer()?.filter(|_| position.is_empty()) {
+        if position.is_empty() && returned_work::is_recent()? {
+            let hint = "If it existed before the restore, move it past what it has done: gundb.seek_consumer().";
             let message = format!("consumer \"{name}\" may repeat work that has come back to this site after a restore");
             boundary::warning_with_hint(message, hint)?;
         }
@@ -86,7 +87,12 @@ sql_function! {
             catalog::note_furthest_position(name, &consumer.position)?;
         }
         catalog::move_consumer(name, &position)?;
-        catalog::set_returned_work(name, None)?;
+        if returned_work::awaits_input(name, consumer.stream.as_deref())? {
+            let message = format!("events that consumer \"{name}\" may have handled before the restore have yet to come back");
+            boundary::warning_with_hint(message, "Keep it stopped until all sites have connected, and move it again.")?;
+        } else {
+            catalog::set_returned_work(name, None)?;
+        }
         warn_of_dropped(name, consumer.stream.as_deref(), &position)?;
         if consumer.skips_reverted {
             catalog::delete_all_skipped(name)?;

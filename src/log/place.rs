@@ -100,7 +100,7 @@ fn promotion_from(recorded: &Recorded) -> Option<Promotion> {
 }
 
 /// Returns the place of this primary as if lossless promotions had not moved it: with the timeline and the directory
-/// that it had before them. A base backup that was started without a new timeline gets one that is made up.
+/// that it had before them. After any other promotion or restore, the timeline is made up.
 pub fn before_promotions() -> Result<Location> {
     let now = here();
     let Some(recorded) = (if catalog::Feature::Place.is_installed() { catalog::recorded_place()? } else { None })
@@ -109,8 +109,12 @@ pub fn before_promotions() -> Result<Location> {
     };
     let Recorded { place, first, .. } = &recorded;
     let is_continued = promotion_from(&recorded).is_some_and(|promotion| promotion.is_lossless);
-    if !is_continued && (place.system, place.timeline, place.database) != (now.system, now.timeline, now.database) {
+    if !is_continued && (place.system, place.database) != (now.system, now.database) {
         return Ok(now);
+    }
+    if !is_continued && place.timeline != now.timeline {
+        // Two recoveries of one backup get the same timeline, unless they share an archive.
+        return Ok(Location { timeline: now.made_up_timeline(), ..now });
     }
     let directory =
         if is_continued || place.directory == now.directory { first.directory.clone() } else { now.directory.clone() };

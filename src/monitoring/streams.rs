@@ -3,6 +3,7 @@
 use crate::catalog::lock_wait::{Deadline, Parts, Readable, for_reading, stream_label};
 use crate::catalog::{self, StreamTable};
 use crate::error::Result;
+use crate::log::returned_work::{self, COPY_AFTER_MS};
 use crate::log::{heads, run};
 use crate::monitoring::tables::{ensure_readable, why_unreadable};
 use crate::pg::boundary::try_pg;
@@ -12,18 +13,12 @@ use crate::pg::scan::{Scan, Visibility};
 use crate::sql_function;
 use crate::state::shared;
 use gundb_core::stream_name::SYSTEM_STREAM;
-use gundb_core::{Dot, Hlc, Run, SiteId, StreamId};
+use gundb_core::{Dot, Hlc, Run, StreamId};
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// Time without events after which another copy of this site is presumed gone, in milliseconds.
 const COPY_GONE_MS: u64 = 24 * 3_600_000;
-
-/// Another run of this site with a stamp later than this after the beginning of the current run must belong to a copy.
-/// The tolerance, in milliseconds, is for events that a restore has lost: a run's clock begins at the stored mark,
-/// which is ahead of time.
-const COPY_AFTER_MS: u64 = 10_000;
 
 const DAY_MS: u64 = 24 * 3_600_000;
 
@@ -161,10 +156,15 @@ sql_function! {
                 *last = head.hlc.max(*last);
             }
         })?;
+        let mut copies = Vec::from_iter(copies.into_values());
+        if copies.is_empty() && ensure_readable(&["trust_note"]).is_ok() {
+            copies.extend(returned_work::other_copy()?.filter(|last| last.millis() + COPY_GONE_MS > now_ms));
+        }
         if !copies.is_empty() {
             ensure_readable(&["definition", "place"])?;
-            let parted = catalog::last_parting(&SiteId(Uuid::from_bytes(running.site)))?;
-            copies.retain(|_, last| parted.is_none_or(|parted| *last > parted));
+            let site = shared::database()?.site().or(catalog::site_if_any()?);
+            let parted = site.map(|site| catalog::last_parting(&site)).transpose()?.flatten();
+            copies.retain(|last| parted.is_none_or(|parted| *last > parted));
         }
         call.row(&[
             Some(ret::int8(lanes)),

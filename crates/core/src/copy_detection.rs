@@ -53,10 +53,11 @@ pub enum Change {
 }
 
 impl Location {
-    /// Returns a timeline for a copy that has kept that of its original. It is of this directory alone, and greater
-    /// than any real one.
+    /// Returns a timeline for a copy, whose real one another copy may have too. It is of this directory and timeline
+    /// alone, and greater than any real one.
     pub fn made_up_timeline(&self) -> u32 {
-        let [a, b, c, d, ..] = hash(&[self.directory.as_deref().unwrap_or_default().as_bytes()]);
+        let [a, b, c, d, ..] =
+            hash(&[self.directory.as_deref().unwrap_or_default().as_bytes(), &self.timeline.to_be_bytes()]);
         u32::from_be_bytes([a, b, c, d]) >> 2 | 1 << 30
     }
 

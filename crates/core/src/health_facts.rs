@@ -253,7 +253,7 @@ fn ignored_events(reasons: &str, tool: Tool) -> Problem {
 }
 
 fn running_copy(tool: Tool) -> Problem {
-    let since = tool.either("this server started", "this store began its present run");
+    let since = tool.either("this server started, or last stopped", "this store began its present run");
     let message = format!("Another copy of this site is running: it has appended events since {since}.");
     let rename = tool.either("SELECT gundb.new_identity('name');", "gundb init --new-identity --name NAME");
     let problem =

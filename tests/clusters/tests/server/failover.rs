@@ -369,6 +369,38 @@ async fn sequence_passes_the_numbers_that_come_back_beyond_its_skip() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn primary_that_starts_again_after_a_failover_reports_the_other_copy() {
+    let firm = Firm::new(&Postgres::fifteen()).await;
+    firm.hub.run("UPDATE gundb.place SET since = since - interval '1 hour'").await;
+    let standby = firm.standby("standby").await;
+    firm.primary.stop(Stop::Immediate);
+    standby.promote();
+    firm.proxy.lead_to(standby.home());
+    standby.connect("hub").await.run(SELL).await;
+    comes_to(&firm.shop, "SELECT count(*) FROM sales", "1").await;
+    standby.stop(Stop::Fast);
+    firm.primary.launch();
+    firm.proxy.lead_to(firm.primary.home());
+    let (old, copies) =
+        (firm.primary.connect("hub").await, "SELECT status FROM gundb.health WHERE \"check\" = 'copies'");
+    comes_to(&old, copies, "CRITICAL").await;
+    old.run("SELECT gundb.take_over()").await;
+    comes_to(&old, copies, "OK").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn two_recoveries_of_one_backup_are_two_contributors() {
+    let firm = Firm::new(&Postgres::fifteen()).await;
+    let mut replicas = Vec::new();
+    for copy in [(); 2].map(|()| firm.primary.base_backup(&["-R"])) {
+        copy.launch();
+        copy.promote();
+        replicas.push(copy.connect("hub").await.value("SELECT gundb.replica()").await);
+    }
+    assert_ne!(replicas[0], replicas[1]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn sequences_whose_ranges_were_lost_skip_when_those_come_back() {
     let mut firm = Firm::new(&Postgres::fifteen()).await;
     firm.hub.run("CREATE SEQUENCE credit_no").await;
