@@ -193,11 +193,10 @@ fn append_step(
         {
             body.untracked.extend(untracked_tables::was_tracked(table.oid)?.then(|| table.name.clone()));
         }
-        let is_bare = has_followers && written.is_empty() && body.parts.iter().all(|part| part.written.is_none());
-        ALTERED.with_borrow_mut(|altered| {
-            altered.retain(|_| is_bare);
-            altered.extend(old.iter().filter(is_altered).filter(|_| is_bare).map(|table| table.oid));
-        });
+        if has_followers && body.parts.iter().all(|part| part.written.as_ref().is_none_or(|all| all.is_empty())) {
+            let unwritten = old.iter().filter(is_altered).map(|table| table.oid).filter(|it| !written.contains(it));
+            ALTERED.with_borrow_mut(|altered| altered.extend(unwritten));
+        }
         tables = changes_since(old, now)?;
     }
     starting_at(plan.entries.append(Kind::Step, plan.position(), tables, &body)?).write()

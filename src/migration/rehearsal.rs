@@ -1,7 +1,7 @@
 //! Runs a script at the author, and then tries what a follower will do: run it on rows that it has changed already.
 //!
-//! Must hold: a script is judged by what it writes, never by its text. The rehearsal is rolled back, and
-//! leaves only gaps in sequences.
+//! Must hold: a script is judged by what it writes. Its text counts only for what a rehearsal cannot vary: the time,
+//! and the rows of followers. The rehearsal is rolled back, and leaves only gaps in sequences.
 
 use crate::catalog;
 use crate::error::{Error, Result, state};
@@ -47,6 +47,7 @@ pub fn run(part: &mut Part, lines: &[usize]) -> Result<()> {
         script::execute(statement).map_err(|failure| script::at_line(failure, line))?;
         let parsed = parser::split(statement)?.pop().map(|(_, parsed)| parsed);
         let tag = parsed.map_or("", Statement::tag);
+        warn_of_sources(statement)?;
         if writes.take()? && !parsed.is_some_and(Statement::is_ddl) || ["TRUNCATE TABLE", "SET", "RESET"].contains(&tag)
         {
             writing.push(statement.to_owned());
@@ -96,6 +97,21 @@ pub fn run(part: &mut Part, lines: &[usize]) -> Result<()> {
         boundary::warning_with_hint(
             format!("two followers that hold each other's rows may both insert the same row into table {label}"),
             "That happens if they run the script while apart. A unique constraint makes health tell of such rows.",
+        )?;
+    }
+    Ok(())
+}
+
+/// Warns of a statement that has just filled NULLs from another tracked table.
+fn warn_of_sources(statement: &str) -> Result<()> {
+    let read = transaction::with(|t| Some(t.step.as_ref()?.statement.read.clone())).unwrap_or_default();
+    if script::fills_nulls(statement)
+        && catalog::is_any_tracked(&Vec::from_iter(read))?
+        && status::has_followers(run::site()?)?
+    {
+        boundary::warning_with_hint(
+            "followers will not compute these values again from the rows that they have yet to send",
+            "Instead of IS NULL, compare the column with the wanted value, by IS DISTINCT FROM.",
         )?;
     }
     Ok(())
@@ -176,7 +192,14 @@ fn repeat(part: &Part, first: Vec<ChangedRow>) -> Result<Repetition> {
     let mut round = || {
         let _quiet = GucGuard::new(c"client_min_messages", c"error");
         transaction::watch_changes();
-        script::run(part, Runner::Author, |statement| result.attempt(|| script::execute(statement)))?;
+        script::run(part, Runner::Author, |statement| {
+            let mut rows = 0;
+            result.attempt(|| script::count_rows(statement).map(|count| rows = count))?;
+            if rows > 0 && script::sets_by_clock(statement) {
+                result.fault = Some("sets values by the present time again".to_owned());
+            }
+            Ok(())
+        })?;
         result.attempt(write_all).map(|()| transaction::take_changes())
     };
     let savepoint = Subtransaction::begin()?;

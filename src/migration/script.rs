@@ -106,15 +106,39 @@ pub fn run(part: &Part, runner: Runner, mut each: impl FnMut(&str) -> Result<()>
 }
 
 pub fn execute(statement: &str) -> Result<()> {
-    spi::connect_as_caller(|spi| spi.run_once(statement, Mode::Write).map(drop))
+    count_rows(statement).map(drop)
+}
+
+/// Runs a statement. Returns the number of rows that it has processed.
+pub fn count_rows(statement: &str) -> Result<usize> {
+    spi::connect_as_caller(|spi| spi.run_once(statement, Mode::Write).map(|rows| rows.len()))
+}
+
+fn words(statement: &str) -> Vec<String> {
+    let words = without_comments(statement).split(|c: char| !c.is_alphanumeric() && c != '_');
+    words.filter(|word| !word.is_empty()).map(str::to_lowercase).collect()
+}
+
+/// Returns true if an UPDATE sets a value by the time of its transaction, which is another one at each site.
+pub fn sets_by_clock(statement: &str) -> bool {
+    const CALLS: [&str; 5] = ["now(", "current_date", "current_timestamp", "localtimestamp", "transaction_timestamp("];
+    let text = without_comments(statement).to_lowercase();
+    let values = text.split_whitespace().take_while(|word| *word != "where").collect::<String>();
+    text.starts_with("update") && CALLS.iter().any(|call| values.contains(call))
+}
+
+/// Returns true if an UPDATE takes only the rows in which the first column that it sets is NULL.
+pub fn fills_nulls(statement: &str) -> bool {
+    let words = words(statement);
+    let column = words.iter().skip_while(|word| *word != "set").nth(1).filter(|_| words[0] == "update");
+    column.is_some_and(|column| words.windows(3).any(|three| three == [column.as_str(), "is", "null"]))
 }
 
 /// Returns true if the bounds of a partition name the present time. A step can carry settings, but not a clock.
 pub fn has_bounds_by_clock(statement: &str) -> bool {
     const WORDS: [&str; 6] = ["now", "today", "tomorrow", "yesterday", "current_date", "localtimestamp"];
-    let text = statement.to_lowercase();
-    let words = Vec::from_iter(text.split(|c: char| !c.is_alphanumeric() && c != '_').filter(|word| !word.is_empty()));
-    let rest = words.windows(2).skip_while(|pair| *pair != ["for", "values"]).map(|pair| pair[1]);
+    let words = words(statement);
+    let rest = words.windows(2).skip_while(|pair| *pair != ["for", "values"]).map(|pair| pair[1].as_str());
     rest.take_while(|word| *word != "partition").any(|word| WORDS.contains(&word) || word.ends_with("_timestamp"))
 }
 

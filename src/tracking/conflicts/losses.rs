@@ -7,7 +7,8 @@ use crate::error::Result;
 use crate::tracking::capture::moves::trail;
 use crate::tracking::past::histories::{Histories, History};
 use crate::tracking::table::Tracked;
-use gundb_core::tracked::{Change, ConflictKind, Loss, RowConflict, is_named_like_amount};
+use crate::tracking::table::column::Column;
+use gundb_core::tracked::{Change, ConflictKind, Loss, RowConflict, is_named_like_amount, is_named_like_last_write};
 use pgrx::pg_sys::{FLOAT4OID, FLOAT8OID, INT2OID, INT4OID, INT8OID, INTERVALOID, MONEYOID, NUMERICOID};
 
 /// A conflict, and the loss that it is.
@@ -39,7 +40,8 @@ pub fn add<'h>(histories: &'h Histories, key: &str, history: &'h History, all: &
     found.extend(history.double_moves().into_iter().map(|one| (one, Loss::DoubleMove)));
     found.extend(histories.cut.iter().flat_map(|cut| history.stragglers(cut)).map(|one| (one, Loss::AfterCut)));
     let is_quiet = |property: &str| {
-        tracked.column(property).is_some_and(|column| column.is_time || tracked.is_quiet(&column.declared))
+        let is_stamp = |column: &Column| column.is_time && is_named_like_last_write(&column.name);
+        tracked.column(property).is_some_and(|column| is_stamp(column) || tracked.is_quiet(&column.declared))
     };
     found.extend(history.beside_steps(is_quiet));
     for column in histories.dropped {

@@ -111,8 +111,11 @@ impl<'c, C: Causality> History<'c, C> {
                 let is_same = |it: &Json| it == value || number(it).is_some_and(|it| Some(it) == number(value));
                 let before = |one: &Change| self.value_before(&fold, column, one).filter(|it| **it != Json::Null);
                 let differs = |one: &Change| before(one).is_some_and(|before| !is_same(&before));
-                let is_lost =
-                    |other: &Change| value_of(other).as_ref() != Some(value) || differs(other) && differs(change);
+                let is_of_one_step = |other: &Change| other.step.is_some() && other.step == change.step;
+                let is_lost = |other: &Change| {
+                    value_of(other).as_ref() != Some(value)
+                        || differs(other) && differs(change) && !is_of_one_step(other)
+                };
                 let earlier = written.entry(column).or_default();
                 let lost = earlier.take_unknown(change, &knew, is_lost).into_iter();
                 found.extend(lost.map(|other| RowConflict {
@@ -166,7 +169,7 @@ impl<'c, C: Causality> History<'c, C> {
     /// Returns, as overlaps, the doubts of steps, and the updates that are concurrent with a step's change.
     /// Such an update is none if the step's last change of the row has seen it, since that is the one that shows. A
     /// column that both have written must have been converted again itself.
-    /// So are the additions of one step at two sites.
+    /// The changes of one step at two sites overlap too, if they add, or set different values.
     /// Times, and columns of which `is_quiet` holds, do not count.
     pub fn beside_steps(&self, is_quiet: impl Fn(&str) -> bool) -> Vec<(RowConflict<'_>, Loss)> {
         if self.changes.iter().all(|change| change.step.is_none()) {
@@ -201,10 +204,19 @@ impl<'c, C: Causality> History<'c, C> {
                 writes.iter().filter(is_missed).map(|write| RowConflict::of_whole(ConflictKind::Overlap, step, write)),
             );
         }
-        let adds = |step: &&&Change| step.write().is_some_and(|it| it.amounts.iter().any(|it| !is_quiet(&it.0)));
-        let adding = Vec::from_iter(steps.iter().filter(adds).filter(|_| !is_gone));
-        for (at, later) in adding.iter().enumerate() {
-            let repeated = adding.iter().take(at).filter(|it| it.step == later.step && !knew(later, it));
+        let adds = |step: &Change| step.write().is_some_and(|it| it.amounts.iter().any(|it| !is_quiet(&it.0)));
+        let disagree = |one: &Change, other: &Change| {
+            let differs = |(column, value): &(String, Json)| {
+                let others = other.write().and_then(|write| write.value(column));
+                others.is_some_and(|it| it != value) && !is_quiet(column) && !is_time(column, value, one)
+            };
+            let is_settled =
+                |it: &&Change| it.step == one.step && knew(it, one) && knew(it, other) && it.mark > one.mark;
+            one.write().is_some_and(|write| write.values.iter().any(differs)) && !steps.iter().any(is_settled)
+        };
+        for (at, later) in steps.iter().enumerate().filter(|_| !is_gone) {
+            let beside = steps.iter().take(at).filter(|it| it.step == later.step && !knew(later, it));
+            let repeated = beside.filter(|it| adds(later) && adds(it) || disagree(later, it));
             found.extend(repeated.map(|earlier| RowConflict::of_whole(ConflictKind::Overlap, later, earlier)));
         }
         let doubts =

@@ -79,7 +79,7 @@ pub use layout::{FirstValues, Layout, Layouts};
 pub use lineage::{Lineage, Membership};
 pub use loss::{Doubt, Loss, is_named_like_amount};
 pub use moves::{Departure, other_half, paired_ids};
-pub use overlap::{Weight, is_time_of_writing};
+pub use overlap::{Weight, is_named_like_last_write, is_time_of_writing};
 pub use overwrite::Overwrite;
 pub use row::{Cell, Row, merge_crdts, number};
 pub use slip::ignored_part;

@@ -232,7 +232,8 @@ impl<'c, C: Causality> History<'c, C> {
     }
 }
 
-fn is_named_like_last_write(column: &str) -> bool {
+/// Returns true for names such as `updated_at`.
+pub fn is_named_like_last_write(column: &str) -> bool {
     let name = snake_case(column);
     ["updat", "modif", "chang", "edit", "writ", "last", "latest", "touch", "seen"].iter().any(|it| name.contains(it))
 }

@@ -105,6 +105,18 @@ fn write_is_a_loss_if_the_step_has_converted_only_another_column_again() {
 }
 
 #[test]
+fn two_followers_lose_nothing_by_one_step_unless_they_give_different_values() {
+    for (other, wanted) in [(15, 0), (16, 1)] {
+        let mut network = with_a_row();
+        network.append(TOKYO, network.new_id(), UPDATED, json!({"price": 15}), json!({STEP: 1}));
+        network.append(LIMA, network.new_id(), UPDATED, json!({"price": other}), json!({STEP: 1}));
+        let history = network.history();
+        assert_eq!(history.beside_steps(|_| false).len(), wanted);
+        assert_eq!(history.lost_numbers(|_| true, |_| false).len(), wanted);
+    }
+}
+
+#[test]
 fn write_is_a_loss_if_only_an_overwritten_conversion_has_seen_it() {
     let mut network = with_a_row();
     let convert = |network: &mut Network, site, total| {

@@ -127,6 +127,15 @@ async fn write_beside_the_end_of_a_generated_column_warns() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn script_that_sets_a_time_must_leave_the_rows_that_have_it() {
+    let pair = recording().await;
+    pair.hub.run("INSERT INTO product (name, price) VALUES ('tea', 5)").await;
+    let script = "ALTER TABLE product ADD ends timestamptz; UPDATE product SET ends = now() + interval '30 days'";
+    assert_eq!(pair.hub.refusal(&format!("SELECT gundb.migrate($${script}$$)")).await, "0A000");
+    pair.migrate(&format!("{script} WHERE ends IS NULL")).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn script_tracks_only_its_own_tables() {
     let pair = recording().await;
     pair.hub.run("CREATE TABLE secret (id int PRIMARY KEY); SELECT gundb.track_schema(skip => '{secret}')").await;
