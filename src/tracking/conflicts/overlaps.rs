@@ -46,12 +46,16 @@ pub fn of<'h>(tracked: &Tracked, history: &'h History) -> Vec<RowConflict<'h>> {
 /// Returns the equal inserts of a row that are overlaps all the same: both have begun a count, or each was the only
 /// row of its table in a transaction that wrote others, like the key which says that a payment is booked.
 pub fn of_equal_inserts<'h>(histories: &Histories, key: &str, history: &'h History) -> Result<Vec<RowConflict<'h>>> {
-    let (tracked, mut found) = (histories.tracked, history.repeated_inserts());
+    let tracked = histories.tracked;
+    let mut found = history.repeated_inserts();
     if found.is_empty() || tracked.options().quiet == Some(Quiet::Table(true)) {
         return Ok(Vec::new());
     }
     let mut lone = Vec::new();
-    if matches!(tracked.key[..], [only] if !tracked.references().contains(&tracked.columns[only].place)) {
+    // A row that adds up, or that others refer to, is one that both sites may create when they first need it.
+    let adds_up = tracked.columns.iter().any(|column| column.is_sum || column.is_series || column.is_crdt);
+    let has_own_key = matches!(tracked.key[..], [only] if !tracked.references().contains(&tracked.columns[only].place));
+    if has_own_key && !adds_up && spi::with_latest_snapshot(|| catalog::foreign_keys_to(tracked.table))?.is_empty() {
         histories.walk(EventScan::Key { index: histories.by_key, key }, |event| {
             let is_concerned = found.iter().any(|one| [one.winner.mark, one.other.mark].contains(&event.mark));
             if is_concerned && catalog::is_lone_in_span(&event.mark.site, event.xact, histories.stream.id)? {
