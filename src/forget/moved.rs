@@ -86,7 +86,8 @@ fn other_halves(log: &DatabaseLog, tracked: &Tracked, ids: &BTreeSet<Uuid>) -> R
 
 /// Returns the ids of the events that were forgotten in one scope, together with the other half of one of these.
 fn forgotten_beside(log: &DatabaseLog, tracked: &Tracked, ids: &BTreeSet<Uuid>) -> Result<BTreeSet<Uuid>> {
-    let (others, mut found) = (ids.iter().map(other_half).collect(), BTreeSet::new());
+    let others = ids.iter().map(other_half).collect();
+    let mut found = BTreeSet::new();
     for part in tracked.with_part(Part::Whole).parts()? {
         let stream = StreamId::of_name(part.stream_name());
         let orders = log.names(stream, &others)?.into_iter().map(|(_, order)| order).collect::<BTreeSet<_>>();

@@ -30,7 +30,9 @@ pub type Tables = BTreeMap<String, BTreeSet<String>>;
 /// Gives the requests of a stream the tables that hold them up.
 pub fn add_obstacles(log: &DatabaseLog, stream: &StreamTable, requests: &mut [Request]) -> Result<()> {
     let of_stream = || requests.iter().filter(|request| request.first.dot.stream == stream.stream);
-    let (mut keys, mut unrestored, mut late) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
+    let mut keys = BTreeSet::new();
+    let mut unrestored = BTreeSet::new();
+    let mut late = Vec::new();
     for Request { first, .. } in of_stream() {
         let Some(key) = &first.key else { continue };
         // Rows may refer to a new life of the key.
@@ -43,7 +45,8 @@ pub fn add_obstacles(log: &DatabaseLog, stream: &StreamTable, requests: &mut [Re
     }
     let mut tables = log.reading(|| search(&stream.name, &keys, &unrestored))?.0;
     for (key, table) in late {
-        let (label, scope) = (catalog::quoted_table(table)?, &stream.name);
+        let label = catalog::quoted_table(table)?;
+        let scope = &stream.name;
         let remark = "which the moved row lacks; repeat them there, then give the order for that scope again";
         tables.entry(key.clone()).or_default().insert(format!("{label} (late changes in {scope}, {remark})"));
     }

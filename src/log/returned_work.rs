@@ -53,7 +53,8 @@ pub fn awaits_input(name: &str, stream: Option<&str>) -> Result<bool> {
     if !is_recent()? || spi::as_owner(catalog::returned_work)?.iter().all(|(other, _)| other != name) {
         return Ok(false);
     }
-    let (streams, read) = (catalog::current_streams()?, noted::<Clock>(READ)?.unwrap_or_default());
+    let streams = catalog::current_streams()?;
+    let read = noted::<Clock>(READ)?.unwrap_or_default();
     let is_read = |id| streams.by_id(id).is_some_and(|table| stream.is_none_or(|name| name == table.name));
     let held = spi::as_owner(|| heads::clock(None, Visibility::Latest))?;
     Ok(!read.restrict_to_streams(|id| id != system_stream() && is_read(id)).difference(&held).is_empty())

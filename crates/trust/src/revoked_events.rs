@@ -158,7 +158,8 @@ impl<K: Keyring> Suspects<'_, K> {
     fn reclaim(&self, register: &Register, dot: &Dot) -> Result<Option<NewEvent>, K::Error> {
         let Some(event) = self.keyring.event(dot)?.filter(|event| !is_automatic(event)) else { return Ok(None) };
         let with_id = |id| self.keyring.events_of_id(dot.stream, id);
-        let (first, id) = (revert_id(&event.id), event.id);
+        let first = revert_id(&event.id);
+        let id = event.id;
         let (revoked, last) = self.state(event)?;
         let is_due = revoked.is_reverted
             && last.iter().any(|revert| revert.dot.site == register.own && is_automatic(revert))
@@ -224,7 +225,7 @@ pub fn review<K: Keyring>(keyring: &K) -> Result<Vec<Vec<Change>>, K::Error> {
             let of_others = Vec::from_iter(of_stream.iter().filter(|head| head.site != site));
             let later = Vec::from_iter(others.iter().flat_map(|seen| between(seen, &of_others)).take(EVENTS_AT_ONCE));
             for dot in &later {
-                others.iter_mut().for_each(|seen| _ = seen.advance(dot));
+                others.iter_mut().for_each(|seen| seen.advance(dot));
                 reverts.extend(suspects.reclaim(&register, dot)?.map(|revert| (revert.id, revert)));
             }
             if !dots.is_empty() || !reverts.is_empty() || later.len() >= OTHERS_NOTED {

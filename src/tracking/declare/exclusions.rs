@@ -33,7 +33,8 @@ pub fn warn(plain: &Tracked, before: &[String], after: &[String], is_shared: boo
 }
 
 fn has_values(tracked: &Tracked, property: &str) -> Result<bool> {
-    let (mut left, mut is_found) = (EVENTS_SEARCHED, false);
+    let mut left = EVENTS_SEARCHED;
+    let mut is_found = false;
     each_history(&tracked.parts()?, Visibility::Snapshot, |histories| {
         histories.walk_keys(None, |_, event| {
             is_found |= change(event).notable_value(property, None).is_some();

@@ -21,7 +21,7 @@ pub fn restored_id(id: &Uuid) -> Uuid {
 
 /// Like [`restored_id`] for a half of a move, so that the copies of both halves lead to each other too.
 fn restored_half(id: &Uuid) -> Uuid {
-    if id.as_u128() % 2 == 0 { restored_id(id) } else { other_half(&restored_id(&other_half(id))) }
+    if id.as_u128().is_multiple_of(2) { restored_id(id) } else { other_half(&restored_id(&other_half(id))) }
 }
 
 /// Returns the ids that a restored copy of an event can have.
@@ -54,7 +54,8 @@ pub fn restore_under<L: LogMut<Error: From<ForgetError>>>(
     if let Some(cut) = cut {
         originals = cut.counting(originals);
     }
-    let (mut in_force, mut of_suspects) = (BTreeMap::new(), BTreeSet::new());
+    let mut in_force = BTreeMap::new();
+    let mut of_suspects = BTreeSet::new();
     for other in requests(log.records()?) {
         let (suspect, sound): (Vec<_>, Vec<_>) = other.records.iter().partition(|one| other.suspect(one).is_some());
         of_suspects.extend(suspect.iter().map(|one| one.id));
@@ -82,7 +83,8 @@ pub fn restore_under<L: LogMut<Error: From<ForgetError>>>(
             places.push(new_id);
             new_id = restored_id(&new_id);
         }
-        let (mut standing, mut last_revert) = (Vec::new(), None);
+        let mut standing = Vec::new();
+        let mut last_revert = None;
         for place in &places {
             let held = reverts_of(place, is_held)?;
             last_revert = held.last().copied().filter(|_| held.len() % 2 == 1);
@@ -122,7 +124,8 @@ fn is_spoilt<L: Log>(
     suspect: SiteId,
     untrusted: &BTreeSet<Uuid>,
 ) -> Result<bool, L::Error> {
-    let (stream, ids) = (original.dot.stream, BTreeSet::from([*copy]));
+    let stream = original.dot.stream;
+    let ids = BTreeSet::from([*copy]);
     let copies = log.events_of_ids(stream, &ids)?;
     let differs = |it: &Event| {
         is_shortened(it) || (&it.kind, &it.key, &it.data) != (&original.kind, &original.key, &original.data)
@@ -138,7 +141,8 @@ pub fn lost_concurrency<L: Log>(log: &L, request: &Request) -> Result<Option<Str
     let mut originals = Vec::from_iter(originals_of(log, &named_by(log, &request.records)?)?.into_values());
     originals.retain(|event| event.kind != REVERTED && event.kind != CARRIED);
     originals.sort_by(Event::cmp_total);
-    let (mut ids, mut last_of) = (BTreeSet::new(), BTreeMap::new());
+    let mut ids = BTreeSet::new();
+    let mut last_of = BTreeMap::new();
     for event in originals.iter().filter(|event| ids.insert(event.id)) {
         let Some(earlier) = last_of.insert(&event.key, event) else { continue };
         let epoch = Epoch { site: event.dot.site, run: event.dot.lane.run(), number: event.epoch };

@@ -69,7 +69,8 @@ impl<'c, C: Causality> History<'c, C> {
     /// Returns the reverts that a move had not seen, and that therefore have not reached the row at its new place.
     pub(super) fn missed_reverts<'a>(&'a self, fold: &Fold<'a, 'c, C>) -> Vec<RowConflict<'a>> {
         let reverts = self.changes.iter().filter(|one| one.action == Action::Revert);
-        let (reverts, mut found) = (BTreeMap::from_iter(reverts.map(|one| (one.id, one))), Vec::new());
+        let reverts = BTreeMap::from_iter(reverts.map(|one| (one.id, one)));
+        let mut found = Vec::new();
         let is_move = |one: &&Change| !reverts.is_empty() && one.departure.is_some() && !fold.is_reverted(one);
         for moved in self.changes.iter().filter(is_move) {
             let taken = self.changes.iter().filter(|one| one.write().is_some() && moved.has_seen(one, self.causality));

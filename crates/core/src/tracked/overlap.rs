@@ -83,7 +83,9 @@ impl<'c, C: Causality> History<'c, C> {
         if self.changes.iter().filter(|one| one.is_new_row()).nth(1).is_none() {
             return Vec::new();
         }
-        let (fold, mut inserts, mut found) = (self.fold(), ByRun::default(), Vec::new());
+        let fold = self.fold();
+        let mut inserts = ByRun::default();
+        let mut found = Vec::new();
         let knew = self.knew_or_closed(&fold);
         for change in self.changes.iter().filter(|one| one.is_new_row() && fold.counts(one)) {
             let repeated = inserts.take_unknown(change, &knew, |_| true).into_iter();

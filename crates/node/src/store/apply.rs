@@ -34,7 +34,7 @@ use crate::store::refusal::Refusal;
 use crate::store::tables::{EventAddress, refused_bytes, transaction_bytes, waiter_bytes};
 use crate::store::transaction::{EventSource, StoreTransaction, now_ms};
 use crate::store::writer_state::WriterState;
-use crate::store::{epochs, returned_work, signatures};
+use crate::store::{consume, epochs, signatures};
 
 /// Local state needed to validate incoming transactions.
 struct LocalState<'a> {
@@ -285,7 +285,7 @@ fn write(writing: &mut StoreTransaction<'_, '_>, plan: Plan) -> Result<()> {
     // Write the epoch first: views ask what the events had seen, and later events of this site have seen these.
     writing.publish_epoch(&plan.applied)?;
     writing.store_events(&plan.events, EventSource::Others)?;
-    returned_work::note(writing, plan.events.iter())
+    consume::note_returned_work(writing, plan.events.iter())
 }
 
 /// Stores a transaction that waits.

@@ -3,15 +3,19 @@
 //! Invariant: a consumer's position moves only after its events were processed. After a crash they are delivered again:
 //! at-least-once delivery.
 
+use std::collections::BTreeSet;
+
 use gundb_core::forget::FORGOTTEN;
-use gundb_core::{Clock, Event};
+use gundb_core::milliseconds::DAY_MS;
+use gundb_core::stream_name::system_stream;
+use gundb_core::{Clock, Event, StreamId};
 use serde_json::{Value, json};
 
 use crate::error::{Error, Kind, Reason, Result};
-use crate::store::Edge;
 use crate::store::page::{Selection, page};
 use crate::store::reader::Reader;
 use crate::store::transaction::{StoreTransaction, now_ms};
+use crate::store::{Edge, meta_keys};
 
 /// Events for a consumer.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -128,7 +132,7 @@ pub(super) fn write(stream: &str, position: &Clock) -> Vec<u8> {
 }
 
 /// Returns the time at which a consumer has last moved; 0 if an earlier release has moved it.
-pub(super) fn moved_ms(kept: &[u8]) -> u64 {
+fn moved_ms(kept: &[u8]) -> u64 {
     serde_json::from_slice::<Value>(kept).ok().and_then(|value| value.get("moved")?.as_u64()).unwrap_or(0)
 }
 
@@ -140,4 +144,39 @@ pub(super) fn read(kept: &[u8]) -> Result<(String, Clock)> {
         return Err(Error::damaged("a consumer's position"));
     };
     Ok((stream.to_owned(), position.parse().map_err(Error::damaged)?))
+}
+
+/// Duration of the warning of returned work. An edge node has no call that could end it.
+pub(super) const TOLD_MS: u64 = 7 * DAY_MS;
+
+/// Notes the consumers whose work may be among events that have come from elsewhere.
+pub(super) fn note_returned_work<'a>(
+    writing: &mut StoreTransaction<'_, '_>,
+    events: impl Iterator<Item = &'a Event>,
+) -> Result<()> {
+    let own = events.filter(|event| event.dot.site == writing.state.site && event.dot.stream != system_stream());
+    let own = Vec::from_iter(own);
+    let Some(since) = own.iter().map(|event| event.hlc).min() else { return Ok(()) };
+    // The events that the work has read may come back after it.
+    let mut seen = Clock::clone(&writing.state.clock);
+    for epoch in BTreeSet::from_iter(own.iter().map(|event| event.epoch_id())) {
+        seen = seen.join(&writing.tables.epoch_clock(&epoch)?.unwrap_or_default());
+    }
+    for (name, kept) in writing.tables.consumers()? {
+        let (stream, position) = read(&kept)?;
+        let key = format!("{}{name}", meta_keys::RETURNED_WORK);
+        let held = seen.restrict_to_streams(|other| other == StreamId::of_name(&stream));
+        let earlier = writing.tables.meta(&key)?.map(|note| read_note(&note)).transpose()?;
+        let is_named = earlier.is_some_and(|(_, _, at_ms)| now_ms() < at_ms + TOLD_MS);
+        if !is_named && (moved_ms(&kept) > since.millis() || !held.difference(&position).is_empty()) {
+            let note = serde_json::to_vec(&(name, since.time_text(), now_ms())).map_err(Error::damaged)?;
+            writing.put_meta(&key, &note)?;
+        }
+    }
+    Ok(())
+}
+
+/// Decodes a note: the consumer, the time of the earliest event, and that of its return.
+pub(super) fn read_note(note: &[u8]) -> Result<(String, String, u64)> {
+    serde_json::from_slice(note).map_err(Error::damaged)
 }

@@ -133,7 +133,8 @@ fn restore_relies_on_nothing_that_the_author_of_an_untrusted_order_has_written()
 #[test]
 fn id_of_a_restored_event_stands_for_its_copy_too() {
     let root = TempDir::new().unwrap();
-    let (van, file) = (Site::new(root.path(), "van", &["moves"]), root.path().join("sales.jsonl"));
+    let van = Site::new(root.path(), "van", &["moves"]);
+    let file = root.path().join("sales.jsonl");
     let line = format!(r#"{{"id": "{ID}", "type": "Sold", "key": "c7", "data": {{"name": "Ann"}}}}"#);
     std::fs::write(&file, line).unwrap();
     let import = || String::from_utf8(van.run(&["append", "moves", "--lines", file.to_str().unwrap()]).stderr).unwrap();

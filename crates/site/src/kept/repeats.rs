@@ -62,7 +62,8 @@ impl Note {
     /// Takes note of all events with one id.
     fn add(&mut self, watched: &Watched, copies: &[Event]) {
         let (Some(first), Some(last)) = (copies.first(), copies.last()) else { return };
-        let (site, due_ms) = (watched.site.0, first.hlc.millis().saturating_add(watched.keep_ms));
+        let site = watched.site.0;
+        let due_ms = first.hlc.millis().saturating_add(watched.keep_ms);
         if last.hlc.millis() > due_ms {
             return self.tell(site, (last.hlc.millis(), last.id));
         }
@@ -123,7 +124,8 @@ fn watched<L: Log>(log: &L, settings: &Settings) -> Result<Vec<Watched>, L::Erro
 pub(crate) fn unreviewed<L: RetainedLog>(log: &L, settings: &Settings) -> Result<Vec<String>, L::Error> {
     let mut found = Vec::new();
     for stream in BTreeSet::from_iter(watched(log, settings)?.into_iter().map(|one| one.stream)) {
-        let (id, note) = (StreamId::of_name(&stream), Note::read(log, &stream)?);
+        let id = StreamId::of_name(&stream);
+        let note = Note::read(log, &stream)?;
         let is_new = |head: Dot| head.stream == id && !note.reviewed.covers(&head);
         found.extend((!note.races.is_empty() || log.clock()?.iter().any(is_new)).then_some(stream));
     }
@@ -135,7 +137,8 @@ pub fn review<B: Backend>(site: &mut B, stream: &str) -> Result<Option<u64>, B::
     let (name, note, is_full, is_news) = site.in_snapshot(|| {
         let (log, id) = (&*site.log()?, StreamId::of_name(stream));
         let (mut note, mut ids) = (Note::read(log, stream)?, BTreeSet::new());
-        let (mut left, races) = (EVENTS_AT_ONCE, note.races.len());
+        let mut left = EVENTS_AT_ONCE;
+        let races = note.races.len();
         for head in log.clock()?.restrict_to_streams(|other| other == id).iter() {
             while left > 0 && !note.reviewed.covers(&head) {
                 let next = log.event_from(&Dot { seq: note.reviewed.get(head.site, id, head.lane) + 1, ..head })?;

@@ -213,7 +213,8 @@ async fn past_of_a_misfiled_row_is_forgotten_in_one_scope() {
 #[tokio::test(flavor = "multi_thread")]
 async fn row_that_comes_back_survives_the_order_for_its_past_and_the_undoing_of_that() {
     let firm = Firm::new(SCOPES).await;
-    let (hub, district) = (&firm.hub, firm.shop("district", "north,south").await);
+    let hub = &firm.hub;
+    let district = firm.shop("district", "north,south").await;
     hub.run(MOVE).await;
     until_says(&district, SALES, "n:south").await;
     cut(&district).await;
@@ -252,7 +253,8 @@ async fn order_for_one_scope_stays_open_for_a_change_that_the_moved_row_lacks() 
 #[tokio::test(flavor = "multi_thread")]
 async fn order_for_one_scope_ends_at_a_site_that_has_lost_that_scope() {
     let firm = Firm::new(SCOPES).await;
-    let (hub, district) = (&firm.hub, firm.shop("district", "north,south").await);
+    let hub = &firm.hub;
+    let district = firm.shop("district", "north,south").await;
     forget_at_once(&firm).await;
     hub.run("SELECT gundb.grant_scope('district', 'north', withdraw => true)").await;
     until_says(&district, "SELECT message FROM gundb.check_health('tables')", "No peer sends scope/north").await;

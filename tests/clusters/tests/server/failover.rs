@@ -381,8 +381,8 @@ async fn primary_that_starts_again_after_a_failover_reports_the_other_copy() {
     standby.stop(Stop::Fast);
     firm.primary.launch();
     firm.proxy.lead_to(firm.primary.home());
-    let (old, copies) =
-        (firm.primary.connect("hub").await, "SELECT status FROM gundb.health WHERE \"check\" = 'copies'");
+    let old = firm.primary.connect("hub").await;
+    let copies = "SELECT status FROM gundb.health WHERE \"check\" = 'copies'";
     comes_to(&old, copies, "CRITICAL").await;
     old.run("SELECT gundb.take_over()").await;
     comes_to(&old, copies, "OK").await;

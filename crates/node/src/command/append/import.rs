@@ -250,7 +250,8 @@ impl<'a> Appending<'a> {
     }
 
     fn count_reverted(&mut self, duplicates: &[Uuid]) -> Result<()> {
-        let (reader, stream) = (self.site.reader(), &self.import.stream);
+        let reader = self.site.reader();
+        let stream = &self.import.stream;
         let mut ids = duplicates.to_vec();
         // A restore reverts a forgotten event, whose copy then counts in its place.
         while !ids.is_empty() {

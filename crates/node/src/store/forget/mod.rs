@@ -64,7 +64,8 @@ impl Edge {
 
     pub(crate) fn restore_with_warnings(&self, id: Uuid) -> Result<(u64, Vec<String>)> {
         self.writer.call(true, move |writing| {
-            let (mut count, mut warnings) = (0, Vec::new());
+            let mut count = 0;
+            let mut warnings = Vec::new();
             for request in &steered(writing, id)? {
                 let stream = writing.state.definitions.name(request.first.dot.stream).unwrap_or_default();
                 let cut = cut_to_restore(writing, stream, request)?;
