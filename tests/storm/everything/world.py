@@ -14,7 +14,7 @@ import psycopg
 from storm.dice import Dice
 from storm.everything.chain import SCOPES, Chain
 from storm.everything.judge import Fault
-from storm.everything.ledger import Ledger, Row, Write
+from storm.everything.ledger import Ledger, Row, Tables, Write, rows_of
 from storm.everything.life import FEATURES, Life, draw_life
 from storm.everything.sites import Database
 from storm.everything.verdict import judge_at_rest
@@ -26,6 +26,12 @@ from storm.world import Equipment, Options, World
 COLUMNS = "SELECT attname::text FROM pg_attribute WHERE attrelid = to_regclass('sale') AND NOT attisdropped"
 # The classes of SQLSTATEs by which a site refuses a write: constraints, races, rights, and the state of things.
 REFUSALS = ("2200H", "23", "40", "42501", "55000")
+
+
+def is_readable(action: str, before: Tables, after: Tables) -> bool:
+    """Moves and orders also act on rows that have arrived since the snapshot, which then misleads about them."""
+    had, has = ({key for key, _ in rows_of(tables)} for tables in (before, after))
+    return {"move": has <= had, "forget": any(key.table == "sale" for key in had - has)}.get(action, True)
 
 
 class EverythingWorld(World[Life]):
@@ -95,6 +101,8 @@ class EverythingWorld(World[Life]):
             with site.connection.transaction():
                 # One snapshot shows exactly the changes of this transaction, whatever arrives meanwhile.
                 site.ask("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ")
+                # A step that is running must end before the snapshot is taken.
+                site.ask(f"LOCK {', '.join(site.tables)} IN ACCESS SHARE MODE")
                 before = site.rows()
                 site.parts()
                 # A write is concurrent with the changes that its site holds back.
@@ -103,6 +111,8 @@ class EverythingWorld(World[Life]):
                 context = json.dumps({"marker": marker})
                 results = site.ask(f"SET LOCAL gundb.context = '{context}'; SET LOCAL ROLE app; {sql}")
                 after = site.rows()
+                if not is_readable(self.action, before, after):
+                    raise psycopg.errors.SerializationFailure
         except psycopg.Error as error:
             if not (error.sqlstate or "").startswith(REFUSALS):
                 raise
