@@ -3,19 +3,23 @@
 
 use crate::catalog::{self, Following, SchemaNote, SchemaProgress, SchemaStage, StepFailure};
 use crate::error::{Error, Failure, Result, internal, state};
-use crate::log::run;
+use crate::log::place::{Standing, standing};
+use crate::log::{heads, run};
 use crate::migration::entries::{Body, Entries};
 use crate::migration::plan::{Duty, Job, Plan, starting_at};
 use crate::migration::script::{self, excerpt};
 use crate::migration::statement::{Statements, quotable, track_schemas};
+use crate::migration::status::Report;
 use crate::migration::{account, lists, role};
+use crate::pg::scan::Visibility;
 use crate::pg::{activity, guc, parser};
-use crate::state::step::{self, Runner};
+use crate::state::step::{self, Part, Runner};
 use crate::state::transaction;
 use crate::tracking::migrations::later_rows;
 use crate::tracking::partitions::{hidden, reveal};
 use gundb_core::migration::{Entry, Kind, Moment, Position};
-use gundb_core::{Epoch, Hlc, Run};
+use gundb_core::{Epoch, Hlc, Run, StreamId};
+use std::collections::BTreeSet;
 use std::ffi::CString;
 
 /// Maximum skipped statements that a site lists.
@@ -44,7 +48,13 @@ impl Attempt {
             Some(before) if before.stage == SchemaStage::Loaded => before,
             before => SchemaProgress { stage: SchemaStage::Untracked, ..before.unwrap_or_default() },
         };
-        self.store(SchemaProgress { position: entry.position(), ..progress })
+        self.store(SchemaProgress { position: entry.position(), ..progress })?;
+        // By this report, a site that runs the script later knows which of this site's writes to leave alone.
+        if self.statements.has_written && !is_dump && standing()? == Standing::Settled {
+            let plan = Plan::read()?;
+            Report::of(&plan, &plan.duty()?)?.publish(plan.role.own)?;
+        }
+        Ok(())
     }
 
     /// Tracks the tables that entries have created. After a dump, also sets options and fills materialized views.
@@ -97,12 +107,14 @@ impl Attempt {
             }
         }
         for part in &body.parts {
-            let of_part = |moment: &Moment| Moment {
-                hlc: part.ended.unwrap_or(moment.hlc),
-                is_unproven: part.is_unproven,
-                ..moment.clone()
-            };
-            moment.iter().map(of_part).try_for_each(later_rows::set_moment)?;
+            if let Some(moment) = &moment {
+                later_rows::set_moment(Moment {
+                    hlc: part.ended.unwrap_or(moment.hlc),
+                    lacking: lacking_streams(entry, part)?,
+                    is_unproven: part.is_unproven,
+                    ..moment.clone()
+                })?;
+            }
             self.statements.begin_part();
             script::run(part, Runner::Follower, |text| {
                 self.begun += 1;
@@ -180,10 +192,26 @@ fn moment_of(entry: &Entry) -> Result<Moment> {
         run,
         hlc,
         context,
+        lacking: BTreeSet::new(),
         reported: catalog::first_reports_of(step)?.into_iter().collect(),
         is_unproven: false,
         here,
     })
+}
+
+/// Returns the streams in which a script has changed rows at its author, and which lack those events here.
+fn lacking_streams(entry: &Entry, part: &Part) -> Result<BTreeSet<StreamId>> {
+    let mut lacking = BTreeSet::from_iter(part.changed.iter().map(|name| StreamId::of_name(name)));
+    if !lacking.is_empty()
+        && let Some((_, made)) = catalog::event_of_entry(entry.id, entry.site)?
+    {
+        heads::each(None, Visibility::Latest, |table, site, lane, head| {
+            if (site, lane.run()) == (made.site, made.run) && Some(head.hlc) > part.begun {
+                lacking.remove(&table.stream);
+            }
+        })?;
+    }
+    Ok(lacking)
 }
 
 fn is_passing(sqlstate: &str) -> bool {

@@ -41,6 +41,7 @@ struct Writes {
 pub fn run(part: &mut Part, lines: &[usize]) -> Result<()> {
     let old = HashSet::<Oid>::from_iter(catalog::shaped_tables()?.iter().map(|table| table.oid));
     let (mut writes, mut writing, mut lines) = (Writes::default(), Vec::new(), lines.iter());
+    let begun = run::next_stamp()?;
     transaction::watch_changes();
     script::run(part, Runner::Author, |statement| {
         let line = lines.next().copied().unwrap_or_default();
@@ -72,9 +73,10 @@ pub fn run(part: &mut Part, lines: &[usize]) -> Result<()> {
         return Ok(());
     }
     write_all()?;
-    part.ended = Some(run::next_stamp()?);
+    (part.begun, part.ended) = (Some(begun), Some(run::next_stamp()?));
     let has_followers = status::has_followers(run::site()?)?;
     let first = transaction::take_changes();
+    part.changed = BTreeSet::from_iter(first.iter().map(|row| &row.stream)).into_iter().cloned().collect();
     writes.inserted.extend(
         first
             .iter()

@@ -21,6 +21,8 @@ pub struct Statements {
     /// The message of an error, if it is better than PostgreSQL's.
     pub message: Option<String>,
     pub skipped: Vec<String>,
+    /// True after a statement that may write.
+    pub has_written: bool,
     /// True if the step has created a table that lacks the rows of the author.
     has_new_table: bool,
     /// True unless DDL has run since the last statement that may write.
@@ -90,6 +92,7 @@ impl Statements {
         if core::mem::take(&mut self.has_new_table) {
             track_schemas()?;
         }
+        self.has_written = true;
         retry_delayed_rows()?;
         later_rows::raise(part)
     }

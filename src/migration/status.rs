@@ -232,6 +232,8 @@ impl SiteStatus {
         match state {
             State::Differs if number == done => (*state, problem.as_deref()),
             State::Failed if number == done.saturating_add(1).min(self.last) => (*state, problem.as_deref()),
+            // The step has run, and the tables have yet to be compared.
+            State::Waiting if number == done && done == self.last && problem.is_none() => (*state, None),
             _ if number <= done => (State::Done, None),
             State::Waiting if number == done + 1 => (*state, problem.as_deref()),
             _ if follows.is_none() => (State::Unknown, None),

@@ -15,7 +15,10 @@ use std::rc::Rc;
 pub struct Part {
     pub settings: BTreeMap<String, String>,
     pub statements: Vec<String>,
-    /// The time at which a script that writes tracked tables had ended at the author.
+    /// The time at which a script that writes tracked tables had begun at the author.
+    #[serde(with = "as_text::optional", default, skip_serializing_if = "Option::is_none")]
+    pub begun: Option<Hlc>,
+    /// The time at which that script had ended.
     #[serde(with = "as_text::optional", default, skip_serializing_if = "Option::is_none")]
     pub ended: Option<Hlc>,
     /// The own streams of those tables; None if they are not known.
@@ -24,6 +27,9 @@ pub struct Part {
     /// The streams among these whose tables it has written once it had read a table with scopes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub from_scopes: Vec<String>,
+    /// The streams in which it has changed rows.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub changed: Vec<String>,
     /// True if its rehearsal has proved nothing.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_unproven: bool,

@@ -29,7 +29,7 @@ def caused_codes(ledger: Ledger, sight: Sight, hub: Sight, has_old_site: bool) -
         "move_incomplete": any(write.moved and write.is_doomed for write in ledger.writes),
         "events_pending": sight.pending and sight.pending <= in_two_places,
         "orphans": has_orphans(sight),
-        "step_missed_write": missed,
+        "step_missed_write": missed or any(script.is_doomed for script in ledger.of_action("fill_column")),
         "dropped_column_written": any(
             write.may_be_beside(drop) and (write.moved or any(column == "extra" for _, column in write.cells))
             for drop in ledger.of_action("drop_column")

@@ -1,6 +1,6 @@
 //! The time of a step, by which a follower tells the writes that its script is meant for from later ones.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::tracked::{Action, Change};
 use crate::{Clock, Hlc, Run, SiteId, StreamId, happened_before};
@@ -18,6 +18,8 @@ pub struct Moment {
     pub hlc: Hlc,
     /// The events of other runs that the author had seen.
     pub context: Clock,
+    /// The streams whose changes by the author's script have not come with the step, as after its failover.
+    pub lacking: BTreeSet<StreamId>,
     /// The times at which sites first reported the step. A follower's own is there only after a restore.
     pub reported: BTreeMap<SiteId, Hlc>,
     /// True if the author could not show that a second run changes nothing.
@@ -33,14 +35,15 @@ impl Moment {
         (site, run) != self.here && since.is_some_and(|since| hlc > *since)
     }
 
-    /// Returns true if the author had a row as it is, and so its script has decided on it.
+    /// Returns true if the author had a row as it is, and this site holds its script's decision on the row.
     pub fn has_judged(&self, changes: &[Change], stream: StreamId) -> bool {
         !changes.is_empty() && changes.iter().all(|change| change.is_empty_update() || self.has_seen(change, stream))
     }
 
     fn has_seen(&self, change: &Change, stream: StreamId) -> bool {
         let (dot, hlc) = (change.mark.dot(stream), change.mark.hlc);
-        change.carried.is_some() || happened_before(&dot, hlc, self.author, self.run, self.hlc, &self.context)
+        let is_before = happened_before(&dot, hlc, self.author, self.run, self.hlc, &self.context);
+        change.carried.is_some() || is_before && !self.lacking.contains(&stream)
     }
 
     /// Returns true if the step has changed a row at another site.

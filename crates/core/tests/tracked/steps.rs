@@ -33,6 +33,7 @@ fn step_now(network: &Network) -> Moment {
         run,
         hlc: Hlc::tick(last_stamp(network), 0).unwrap(),
         context: network.held[PARIS].iter().map(|mark| mark.dot(STREAM)).collect(),
+        lacking: [].into(),
         reported: BTreeMap::new(),
         is_unproven: false,
         here: (site_id(TOKYO), run),

@@ -36,6 +36,23 @@ async fn script_that_reads_scopes_does_not_judge_all_rows_by_those_of_one_shop()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn script_converts_the_rows_whose_changes_have_not_come_with_its_step() {
+    let firm = Firm::new(SCOPES).await;
+    let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
+    cut(&north).await;
+    hub.run("SET LOCAL ROLE app; SELECT gundb.migrate('UPDATE sale SET code = id WHERE code IS NULL')").await;
+    // A hub that has failed over gets its step back like this from a shop with other scopes.
+    let clock = north.value("SELECT gundb.site_clock()").await;
+    let bundle = hub.value(&format!("SELECT gundb.export_bundle('{{*,!*/*}}', '{clock}')")).await;
+    north.run(&format!("SELECT gundb.import_bundle('{bundle}')")).await;
+    until(&north, "SELECT step = 1 FROM gundb.schema_status WHERE is_local").await;
+    assert_eq!(north.value("SELECT concat(code) FROM sale").await, "n");
+    heal(&north).await;
+    hub.run("SELECT gundb.review_conflicts()").await;
+    assert_eq!(hub.value(CODES).await, "[]");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn local_objects_of_the_author_stay_out_of_dumps_and_scripts_until_a_script_names_them() {
     let firm = Firm::new(SCOPES).await;
     let (hub, north) = (&firm.hub, firm.shop("north", "north").await);

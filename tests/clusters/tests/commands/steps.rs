@@ -90,6 +90,16 @@ async fn later_rows_of_other_tables_neither_mislead_a_script_nor_stop_a_step() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn no_write_can_come_between_a_script_and_its_report() {
+    let pair = recording().await;
+    pair.migrate("DELETE FROM product WHERE price = 0; INSERT INTO runs VALUES ('script')").await;
+    pair.until_north("1 done").await;
+    let reported = "SELECT string_agg(data->'position'->>'number', ' ') FROM gundb.definition
+                     WHERE key = 'gundb_schema' AND xmin = (SELECT xmin FROM runs)";
+    assert_eq!(pair.north.value(reported).await, "1");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn late_follower_keeps_the_value_that_a_default_has_given_elsewhere() {
     let pair = recording().await;
     let Pair { hub, north, .. } = &pair;
