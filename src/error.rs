@@ -123,9 +123,9 @@ impl From<Error> for Failure {
 pub mod state {
     pub const COMPLETED: &[u8; 5] = b"00000";
     pub const WARNING: &[u8; 5] = b"01000";
-    /// A row cannot be written as it is. Unlike other errors of gundb's own, this one only makes the row pending.
     pub const SERIALIZATION: &[u8; 5] = b"40001";
     pub const DEADLOCK: &[u8; 5] = b"40P01";
+    /// A row cannot be written as it is. Unlike other errors of gundb's own, this one only makes the row pending.
     pub const REFUSED_ROW: &[u8; 5] = b"09000";
     pub const FEATURE_NOT_SUPPORTED: &[u8; 5] = b"0A000";
     pub const INVALID_PARAMETER: &[u8; 5] = b"22023";

@@ -46,7 +46,7 @@ class Tracked:
     """Name of the stream, if it is not the table's. It is read when tracking begins."""
     sequence: str | None = None
     """Sequence from which the program takes the keys. It becomes the key's default, so that sites divide its values."""
-    clash: Literal["renumber", "delete"] | None = None
+    clash: Literal["renumber", "delete", "mildest"] | None = None
     """The first step by which a row gives up a unique value."""
     keys: Literal["blocks", "interleaved"] | None = None
     """Interleaved keys stay small, and rise with time."""

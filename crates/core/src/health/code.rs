@@ -117,7 +117,7 @@ codes! {
     ScopesTooMany = "scopes_too_many", "There are more scopes than gundb is planned for";
     OldStreamHeld = "old_stream_held", "A table has gained scopes, but its old stream is still in use";
     ScopesBypassed = "scopes_bypassed", "A site writes a table without its scopes";
-    SiteOutdated = "site_outdated", "A site runs a version that does not protect moves";
+    SiteOutdated = "site_outdated", "A site runs a version that does not protect moves or later rows";
     MigrationRunTwice = "migration_run_twice", "A migration of data has run at two sites";
     ColumnMissing = "column_missing", "A table lacks columns that another site has";
     ColumnSwapped = "column_swapped", "A name stands for different columns at two sites";
