@@ -204,13 +204,18 @@ pub fn are_entries_coming() -> Result<bool> {
     })
 }
 
-/// Returns true if a peer that may bring them holds events of this site in tracked tables, and this site does not.
+/// Returns true if this site lacks events of its own in tracked tables, and expects a peer to bring them.
 fn lacks_own_rows(own: SiteId) -> Result<bool> {
     spi::as_owner(|| {
         let known = catalog::clocks_of_trusted_peers()?.iter().fold(Clock::new(), |all, clock| all.join(clock));
-        let lacking = known.difference(&heads::clock(None, Visibility::Latest)?);
-        let streams = catalog::current_streams()?;
-        let tables = lacking.iter().filter(|dot| dot.site == own).filter_map(|dot| streams.by_id(dot.stream));
-        Vec::from_iter(tables).into_iter().try_fold(false, |any, stream| Ok(any || catalog::is_history(stream.table)?))
+        let lacking = known.of_site(own).difference(&heads::clock(None, Visibility::Latest)?);
+        if lacking.is_empty() {
+            return Ok(false);
+        }
+        let lacking = lacking.difference(&keyring::read(gundb_trust::lost::given_up)?);
+        let (streams, links) = (catalog::current_streams()?, catalog::link_filters()?);
+        let tables = lacking.iter().filter_map(|dot| streams.by_id(dot.stream));
+        let mut expected = tables.filter(|stream| links.iter().any(|link| link.brings(&stream.name)));
+        expected.try_fold(false, |any, stream| Ok(any || catalog::is_history(stream.table)?))
     })
 }

@@ -2,7 +2,7 @@
 
 use super::scopes::{Firm, SCOPES, cut, heal};
 use crate::scripted::until;
-use crate::trust::until_says;
+use crate::trust::{dump, restore, until_says};
 
 const CODES: &str = r#"SELECT concat('[', string_agg(DISTINCT code, ' '), ']') FROM gundb.problem WHERE "check" IN ('tables', 'conflicts')"#;
 
@@ -50,6 +50,24 @@ async fn script_converts_the_rows_whose_changes_have_not_come_with_its_step() {
     heal(&north).await;
     hub.run("SELECT gundb.review_conflicts()").await;
     assert_eq!(hub.value(CODES).await, "[]");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn restored_follower_does_not_wait_for_its_events_of_a_withdrawn_scope() {
+    let firm = Firm::new(SCOPES).await;
+    let (hub, both) = (&firm.hub, firm.shop("district", "north,south").await);
+    let (dumped, recovery) = (dump(&firm.server, "district"), both.value("SELECT gundb.recovery_code()").await);
+    both.run("UPDATE sale SET total = 5").await;
+    until(hub, "SELECT bool_and(total = 5) FROM sale").await;
+    hub.run("DROP DATABASE district WITH (FORCE)").await;
+    hub.run("SELECT gundb.grant_scope('district', 'south', withdraw => true)").await;
+    hub.run("SET LOCAL ROLE app; SELECT gundb.migrate('ALTER TABLE sale ADD size int')").await;
+    hub.run("CREATE DATABASE district TEMPLATE template0").await;
+    restore(&firm.server, "district", &dumped);
+    let restored = firm.server.connect("district").await;
+    restored.run(&format!("SELECT gundb.join('{recovery}')")).await;
+    until(&restored, "SELECT step = 1 FROM gundb.schema_status WHERE is_local").await;
+    assert_eq!(restored.number("SELECT total FROM sale WHERE shop = 'north'").await, 5);
 }
 
 #[tokio::test(flavor = "multi_thread")]
