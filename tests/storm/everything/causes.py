@@ -18,7 +18,7 @@ def caused_codes(ledger: Ledger, sight: Sight, hub: Sight, has_old_site: bool) -
     rivals = list(ledger.rivals())
     moved_twice = {key for one, other, key in rivals if key in one.moved & other.moved}
     # The insert of a move can arrive without its delete, if that is lost or stranded.
-    halved = (write for write in ledger.writes if write.is_doomed or (ledger.has_withdrawn and write.site == "north"))
+    halved = [write for write in ledger.writes if write.is_doomed or (ledger.has_withdrawn and write.site == "north")]
     in_two_places = moved_twice.union(*(write.moved for write in halved))
     missed = [write for write in ledger.writes if is_before_script(ledger, write)]
     causes = {
@@ -26,7 +26,7 @@ def caused_codes(ledger: Ledger, sight: Sight, hub: Sight, has_old_site: bool) -
         "overlaps": any(is_overlap(one, other, key) for one, other, key in rivals),
         "write_lost_to_move": any(key in one.moved for one, _, key in rivals)
         or (missed and any(write.moved for write in ledger.writes)),
-        "move_incomplete": any(write.moved and write.is_doomed for write in ledger.writes),
+        "move_incomplete": any(write.moved and write.parts - hub.held for write in halved),
         "events_pending": sight.pending and sight.pending <= in_two_places,
         "orphans": has_orphans(sight),
         "step_missed_write": missed or any(script.is_doomed for script in ledger.of_action("fill_column")),
@@ -40,7 +40,7 @@ def caused_codes(ledger: Ledger, sight: Sight, hub: Sight, has_old_site: bool) -
         "order_stuck": ledger.has_withdrawn and "south" in forgotten_scopes(ledger),
         "write_after_cut": ledger.is_cut and ledger.restored,
         "scope_not_sent": sight.withdrawn,
-        "changes_unsent": any(write.parts and write.marker in sight.seen - hub.seen for write in ledger.writes),
+        "changes_unsent": sight.held - hub.held,
         "site_outdated": has_old_site,
         # South then dials a site that cannot tell a copy from its original.
         "copy_unconfirmed": has_old_site and sight.name == "south" and "south" in ledger.restored,

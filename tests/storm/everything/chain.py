@@ -156,6 +156,11 @@ class Chain:
             # South would bring the lost events of other sites after a day. This is the manual's way to have them now.
             self.carry(south, "south", "hub")
             wait_until(self.is_at_rest, "the sites are at rest")
+        north = self.sites["north"]
+        if north.name in self.unsettled and north.entitled - north.scopes and "events_lost" in dict(north.warnings()):
+            # No link brings its lost events of a withdrawn scope, so the administrator does what health says.
+            self.story.append(f"north: -- gives up {north.ask('SELECT gundb.give_up_events()')} events")
+            wait_until(self.is_at_rest, "the sites are at rest")
         self.unsettled.clear()
 
     def of_others(self, site: Database) -> set[Part]:

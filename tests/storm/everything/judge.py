@@ -12,6 +12,7 @@ from storm.everything.ledger import (
     Fact,
     Key,
     Ledger,
+    Part,
     Tables,
     Write,
     additions,
@@ -46,8 +47,8 @@ class Sight:
     rows: Tables
     # The scopes that it is to get now.
     scopes: Set[str]
-    # The markers whose events it holds or has held.
-    seen: Set[str]
+    # The parts of writes that it holds or has held.
+    held: Set[Part]
     warnings: Mapping[str, str]
     pending: Set[Key] = frozenset()
     # The markers of the writes that gundb.conflict lists.
@@ -71,7 +72,7 @@ class Sight:
 class Judge:
     def __init__(self, ledger: Ledger, sights: Mapping[str, Sight]) -> None:
         self.ledger, self.sights, self.hub = ledger, sights, sights["hub"]
-        self.arrived = [write for write in ledger.writes if write.marker in self.hub.seen or not write.parts]
+        self.arrived = [write for write in ledger.writes if write.parts & self.hub.held or not write.parts]
         self.forgotten = ledger.forgotten()
 
     def complaints(self) -> Iterator[Complaint]:
@@ -100,9 +101,8 @@ class Judge:
         if (
             fact.key in self.forgotten
             or any(self.replaces(later, write, fact) for later in self.arrived)
-            or any(bearer.is_doomed for bearer in bearers)
+            or any(bearer.is_doomed or self.is_stranded(bearer) for bearer in bearers)
             or self.hub.warns_of_pending(fact.key)
-            or (write not in self.arrived and self.sights[write.site].warns("changes_unsent"))
         ):
             return
         what = f"{fact.column} = {fact.value} of {fact.key.table} {fact.key.id}, by {write}"
@@ -110,6 +110,9 @@ class Judge:
             yield Fault.LOST, f"{write.action} {fact.column}", what
         elif (codes := self.due_warnings(write, fact, moves)) and not self.hub.warns(*codes):
             yield Fault.UNWARNED, codes[0], f"{what}: the hub lacks {' or '.join(codes)}"
+
+    def is_stranded(self, write: Write) -> bool:
+        return bool(write.parts - self.hub.held) and self.sights[write.site].warns("changes_unsent")
 
     @staticmethod
     def replaces(later: Write, write: Write, fact: Fact) -> bool:

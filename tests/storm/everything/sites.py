@@ -35,16 +35,25 @@ class Backup:
     recovery_code: str | None = None
 
 
-class Database:
+class Site:
+    def __init__(self) -> None:
+        self.line: Line | None = None
+        # The parts that it has held since its last restore, whatever it has dropped or forgotten since.
+        self.held: set[Part] = set()
+
+    @property
+    def seen(self) -> set[str]:
+        return {part.marker for part in self.held}
+
+
+class Database(Site):
     def __init__(self, name: str, port: int, machines: Machines, program: Path, scopes: set[str]) -> None:
+        super().__init__()
         self.name, self.port, self.machines, self.program = name, port, machines, program
         # The scopes that it is to get now, and those that it has ever had.
         self.scopes, self.entitled = set(scopes), set(scopes)
         self.tables = ["product", "sale", "line"]
         self.upstream: Database | None = None
-        self.line: Line | None = None
-        # The markers that it has held since its last restore, whatever it has dropped or forgotten since.
-        self.seen: set[str] = set()
         self.boots = 0
 
     def boot(self, data: Path | None = None) -> None:
@@ -54,7 +63,7 @@ class Database:
         self.machines.start_server(data.name, self.port, f"log_line_prefix=%m {self.name} ")
         self.connection = self.machines.connect(self.port)
         self.ask(f"SET statement_timeout = '{TIMEOUT}s'")
-        self.seen.clear()
+        self.held.clear()
 
     def ask(self, sql: str, *parameters: object) -> list[Any]:
         """Returns the first column of the last statement's rows."""
@@ -89,7 +98,7 @@ class Database:
 
     def parts(self) -> set[Part]:
         parts = {Part(*part) for part in self.ask(PARTS)}
-        self.seen |= {part.marker for part in parts}
+        self.held |= parts
         return parts
 
     def warnings(self) -> list[tuple[str, str]]:
@@ -135,14 +144,13 @@ class Database:
             return False
 
 
-class Tablet:
+class Tablet(Site):
     name = "tablet"
 
     def __init__(self, program: Path, store: Path, scope: str) -> None:
+        super().__init__()
         self.command = [str(program), "--store", str(store)]
         self.scope = scope
-        self.line: Line | None = None
-        self.seen: set[str] = set()
 
     def attempt(self, *arguments: str) -> subprocess.CompletedProcess[str]:
         return subprocess.run([*self.command, *arguments], capture_output=True, text=True, timeout=TIMEOUT, check=False)
@@ -154,7 +162,7 @@ class Tablet:
         streams = ("product", f"scope/{self.scope}")
         marked = ((event["meta"].get("marker"), stream) for stream in streams for event in self.events(stream))
         parts = {Part(marker, stream) for marker, stream in marked if marker}
-        self.seen |= {part.marker for part in parts}
+        self.held |= parts
         return parts
 
     def sales(self) -> list[int]:

@@ -18,6 +18,8 @@ LISTED = """SELECT e.meta->>'marker'
              WHERE gundb.dot(e.site, gundb.stream_id(s.name), e.lane, e.seq)
                    IN (c.other, CASE WHEN c.kind IN ('overlap', 'twice') THEN c.winner END)"""
 IS_DONE = "SELECT bool_and(state = 'destroyed') FROM gundb.forget_receipt(%s::uuid)"
+# A site repeats its checks for others within a minute, and each link passes the report on within ten seconds.
+REPORT_SECONDS = 100
 
 
 def judge_at_rest(chain: Chain, counts: Counter[str], is_end: bool) -> Judge:
@@ -31,7 +33,8 @@ def judge_at_rest(chain: Chain, counts: Counter[str], is_end: bool) -> Judge:
             complaints = list(stored(chain, judge, counts)) if is_end else []
             if not complaints:
                 return judge
-        if time.monotonic() > deadline:
+        is_old_news = complaints and all(cause == "site_critical" for _, cause, _ in complaints)
+        if time.monotonic() > deadline + (REPORT_SECONDS if is_old_news else 0):
             fault, cause, _ = complaints[0] if complaints else (Verdict.STUCK, "rest", "")
             raise Finding(fault, "\n".join(details for _, _, details in complaints), cause)
         time.sleep(1)
@@ -42,7 +45,7 @@ def look(chain: Chain) -> tuple[Judge, list[Complaint]]:
     sights = {name: sight_of(site) for name, site in chain.sites.items()}
     if tablet := chain.tablet:
         tablet.parts()
-        sights["tablet"] = Sight("tablet", {}, {tablet.scope}, tablet.seen, by_code(tablet.warnings()))
+        sights["tablet"] = Sight("tablet", {}, {tablet.scope}, tablet.held, by_code(tablet.warnings()))
     judge = Judge(chain.ledger, sights)
     return judge, [*judge.complaints(), *false_alarms(chain.ledger, sights, bool(chain.old))]
 
@@ -54,7 +57,7 @@ def sight_of(site: Database) -> Sight:
     pending = {Key(*row) for row in site.ask(PENDING)}
     listed = set(site.ask(LISTED)) if site.name == "hub" else set()
     withdrawn = site.entitled - site.scopes
-    return Sight(site.name, site.rows(), site.scopes, site.seen, by_code(site.warnings()), pending, listed, withdrawn)
+    return Sight(site.name, site.rows(), site.scopes, site.held, by_code(site.warnings()), pending, listed, withdrawn)
 
 
 def by_code(warnings: list[tuple[str, str]]) -> dict[str, str]:
