@@ -38,7 +38,8 @@ pub fn add<'h>(histories: &'h Histories, key: &str, history: &'h History, all: &
     };
     let mut found = Vec::from_iter(numbers.into_iter().map(number));
     found.extend(history.double_moves().into_iter().map(|one| (one, Loss::DoubleMove)));
-    found.extend(histories.cut.iter().flat_map(|cut| history.stragglers(cut)).map(|one| (one, Loss::AfterCut)));
+    let stragglers = |cut| history.stragglers(cut, |change| histories.is_unaware_of_cut(change));
+    found.extend(histories.cut.iter().flat_map(stragglers).map(|one| (one, Loss::AfterCut)));
     let is_quiet = |property: &str| {
         let is_stamp = |column: &Column| column.is_time && is_named_like_last_write(&column.name);
         tracked.column(property).is_some_and(|column| is_stamp(column) || tracked.is_quiet(&column.declared))

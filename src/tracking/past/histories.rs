@@ -19,7 +19,7 @@ use gundb_core::fold::EventPosition;
 use gundb_core::forget::{FORGOTTEN, NO_SALT};
 use gundb_core::path::Document;
 use gundb_core::tracked::{self, ADD, CARRIED, Change, Cut, Departure, INSERTED, UPDATED};
-use gundb_core::{Hlc, Json, SiteId};
+use gundb_core::{Epoch, Hlc, Json, SiteId};
 use pgrx::pg_sys::{self, Oid};
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -44,6 +44,8 @@ pub struct Histories<'a> {
     only_of: Option<BTreeSet<SiteId>>,
     /// The scan of `by_key` during [`Histories::with_open_scan`].
     open_scan: Cell<Option<IndexWalk>>,
+    /// The last epoch that was compared with the cut, with true if it lacks covered events.
+    compared: Cell<Option<(Epoch, bool)>>,
 }
 
 /// Runs `f` with the stream of a part.
@@ -56,10 +58,12 @@ pub fn with_histories<T>(tracked: &Tracked, at: Visibility, f: impl FnOnce(&Hist
                 .into());
         };
         let only_of = tracked.declarations.origin.is_none().then(own_sites).transpose()?;
-        let (contexts, open_scan) = (contexts(stream.id), Cell::new(None));
+        let contexts = contexts(stream.id);
+        let (open_scan, compared) = Default::default();
         let cut = reading(at, || catalog::cut(stream.id, CutFor::Rows))?;
         let dropped = tracked.dropped_columns()?;
-        let histories = Histories { tracked, stream, cut, relation, by_key, at, contexts, dropped, only_of, open_scan };
+        let histories =
+            Histories { tracked, stream, cut, relation, by_key, at, contexts, dropped, only_of, open_scan, compared };
         let value = f(&histories)?;
         histories.check().map(|()| value)
     })
@@ -267,7 +271,21 @@ impl Histories<'_> {
         change.departure == Some(Departure::Scope)
             || change.step.is_some() && Some(change.mark.site) != self.tracked.declarations.origin
             || self.cut.as_ref().is_some_and(|cut| change.mark.hlc < cut.before && !cut.covers(&change.mark))
+            || self.is_unaware_of_cut(change)
             || self.dropped.iter().any(loses_value)
+    }
+
+    /// Returns true if a change has come after the cut, from a site with the table that lacked some covered events.
+    pub fn is_unaware_of_cut(&self, Change { mark, .. }: &Change) -> bool {
+        let Some(cut) = self.cut.as_ref().filter(|cut| !cut.knows(&mark.dot(self.stream.id))) else { return false };
+        let epoch = mark.epoch_id();
+        let compare = || {
+            self.tracked.declarations.lineage.origin_of(&mark.site).is_some()
+                && cut.was_incomplete_at(mark, &self.contexts)
+        };
+        let is_unaware = self.compared.get().filter(|(last, _)| *last == epoch).map_or_else(compare, |(_, it)| it);
+        self.compared.set(Some((epoch, is_unaware)));
+        is_unaware
     }
 
     /// Passes one key, or each, to `found` with its changes of all sites.

@@ -12,6 +12,8 @@ const KEEP: &str = "SELECT gundb.set_retention('stock', '1 s', 'hub', shrink_vie
 const ROWS: &str = "SELECT string_agg(concat_ws(':', id, name, qty), ' ' ORDER BY id) FROM stock";
 const IS_CUT: &str = "SELECT coalesce(bool_and(last_cut > (SELECT max(hlc::timestamptz) FROM tracked.stock WHERE type = 'Updated')), false)
                         FROM gundb.retention";
+const AFTER_CUT: &str =
+    "SELECT concat('[', string_agg(key, ' ' ORDER BY key), ']') FROM gundb.conflict WHERE winner = other";
 const HAS_DROPPED: &str = "SELECT count(*) = 0 FROM tracked.stock WHERE type = 'Inserted'";
 
 /// Returns a site with the rows 1 to 3.
@@ -81,6 +83,7 @@ async fn table_and_its_read_copy_keep_their_rows_where_history_is_dropped_or_nev
         until(site, "SELECT string_agg(concat_ws(':', key, name, qty), ' ' ORDER BY key) = '1:b:21 3:a:0' FROM copy")
             .await;
         assert_eq!(site.rows("SELECT * FROM gundb.check_view('stock')").await, [[""; 2]; 0]);
+        assert_eq!(site.value(AFTER_CUT).await, "[]");
     }
 }
 
@@ -126,6 +129,29 @@ async fn retired_site_returns_with_old_writes_and_all_tables_agree() {
     ship.run("SELECT gundb.accept_gap('stock')").await;
     all_show(&[&hub, &ship], "1:ship:15 2:hub:10").await;
     assert!(hub.value("SELECT problem FROM gundb.check_view('stock')").await.ends_with("is in closed history"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn new_writes_of_a_site_that_lacks_closed_events_warn() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let hub = hub(&server).await;
+    let ship = shop(&server, "ship", "").await;
+    ship.run("SELECT gundb.pause_peer('hub')").await;
+    until(&ship, "SELECT bool_or(state = 'paused') FROM gundb.peer_status").await;
+    hub.run("SELECT gundb.retire_site('ship'); DELETE FROM stock WHERE id = 3; UPDATE stock SET name = 'hub'").await;
+    sell(&hub).await;
+    cut(&hub).await;
+    ship.run("UPDATE stock SET name = 'ship' WHERE id = 1; UPDATE stock SET qty = 5 WHERE id > 1").await;
+    ship.run("INSERT INTO stock VALUES (4, 'new'); UPDATE stock SET name = 'own' WHERE id = 4").await;
+    ship.run("SELECT gundb.resume_peer('hub')").await;
+    all_show(&[&hub, &ship], "1:ship:10 2:hub:15 4:own:0").await;
+    assert_eq!(hub.value(AFTER_CUT).await, "[1 3]");
+    until(&hub, "SELECT count(*) = 1 FROM gundb.problem WHERE code = 'write_after_cut'").await;
+    ship.run("UPDATE stock SET name = 'informed' WHERE id = 2").await;
+    all_show(&[&hub], "1:ship:10 2:informed:15 4:own:0").await;
+    assert_eq!(hub.value(AFTER_CUT).await, "[1 3]");
+    hub.run("SELECT gundb.close_conflicts('stock')").await;
+    assert_eq!(hub.value(AFTER_CUT).await, "[]");
 }
 
 #[tokio::test(flavor = "multi_thread")]

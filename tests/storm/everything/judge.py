@@ -103,6 +103,7 @@ class Judge:
             or any(self.replaces(later, write, fact) for later in self.arrived)
             or any(bearer.is_doomed or self.is_stranded(bearer) for bearer in bearers)
             or self.hub.warns_of_pending(fact.key)
+            or self.is_named_after_cut(fact.key)
         ):
             return
         what = f"{fact.column} = {fact.value} of {fact.key.table} {fact.key.id}, by {write}"
@@ -110,6 +111,11 @@ class Judge:
             yield Fault.LOST, f"{write.action} {fact.column}", what
         elif (codes := self.due_warnings(write, fact, moves)) and not self.hub.warns(*codes):
             yield Fault.UNWARNED, codes[0], f"{what}: the hub lacks {' or '.join(codes)}"
+
+    def is_named_after_cut(self, key: Key) -> bool:
+        """A closed write cannot be listed, so the conflict names only the write that has come after the cut."""
+        is_listed = any(key in write.keys and write.marker in self.hub.listed for write in self.arrived)
+        return is_listed and self.hub.warns("write_after_cut")
 
     def is_stranded(self, write: Write) -> bool:
         return bool(write.parts - self.hub.held) and self.sights[write.site].warns("changes_unsent")

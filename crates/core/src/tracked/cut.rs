@@ -9,7 +9,7 @@ use uuid::Uuid;
 
 use super::{CARRIED, CARRIES, INSERTED};
 use crate::definitions::DefinitionType;
-use crate::fold::EventPosition;
+use crate::fold::{Causality, EventPosition};
 use crate::json::{Json, Limits, Object};
 use crate::path::{Document, PathSegment};
 use crate::{Clock, Dot, Event, Hlc, SiteId, StreamId, as_text};
@@ -95,6 +95,14 @@ impl Cut {
     /// Returns true if the cut's site held an event when it finished the cut.
     pub fn knows(&self, dot: &Dot) -> bool {
         self.covered.covers(dot) || self.further.covers(dot)
+    }
+
+    /// Returns true if the author of an event lacked some of the covered events.
+    pub fn was_incomplete_at(&self, mark: &EventPosition, causality: &impl Causality) -> bool {
+        self.covered.iter().any(|Dot { site, lane, seq, .. }| {
+            let head = EventPosition { hlc: Hlc::MIN, site, lane, seq, epoch: EventPosition::NO_EPOCH };
+            !causality.happened_before(&head, mark)
+        })
     }
 
     /// Returns true if a clock covers all events that the cut needs in order to count.

@@ -150,14 +150,21 @@ impl<'c, C: Causality> History<'c, C> {
         self.unclosed(&fold, writes.filter_map(lost).collect())
     }
 
-    /// Returns, as overlaps, the changes that are older than a write for which the carried row stands. They count as
-    /// later than that write.
-    pub fn stragglers(&self, cut: &Cut) -> Vec<RowConflict<'_>> {
+    /// Returns, as overlaps, the changes that may have missed a write for which the carried row stands, and count as
+    /// later than that write. They are older than it, or `is_unaware` holds of them, as after a restore.
+    pub fn stragglers(&self, cut: &Cut, is_unaware: impl Fn(&Change) -> bool) -> Vec<RowConflict<'_>> {
         let fold = self.fold();
         let last = self.changes.iter().filter_map(|one| Some(one.carried.as_ref()?.last)).max();
         let sets = |one: &Change| one.write().is_some_and(|write| !write.values.is_empty());
+        let is_closed_row = last.is_some() || !self.changes.iter().any(|one| matches!(one.action, Action::Insert(_)));
+        let acts = |one: &Change| match one.action {
+            Action::Update(_) => sets(one) || last.is_none() && !one.is_empty_update(),
+            _ => one.action == Action::Delete,
+        };
         let is_straggler = |one: &&Change| match last {
-            _ if one.carried.is_some() || one.mark.hlc >= cut.before || fold.is_reverted(one) || !sets(one) => false,
+            _ if one.carried.is_some() || fold.is_reverted(one) => false,
+            _ if one.mark.hlc >= cut.before => is_closed_row && acts(one) && is_unaware(one),
+            _ if !sets(one) => false,
             Some(last) => one.mark.hlc < last,
             // The cut has taken the row's delete.
             None => !fold.counts(one) && !self.changes.iter().any(|other| other.action == Action::Delete),
