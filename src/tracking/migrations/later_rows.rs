@@ -1,6 +1,6 @@
 //! Makes a script mean the rows of its time at a follower: it passes over rows that were written after its step, and
-//! over scopes that this site may not write. Where it reads scopes that this site lacks, it leaves the author's
-//! results alone.
+//! over scopes that this site may not write, except for its stranded rows. Where it reads scopes that this site lacks,
+//! it leaves the author's results alone.
 //!
 //! Must hold: the triggers for that exist only within the step's transaction, and no events arrive meanwhile. Rows that
 //! may have missed the script get an event that says so.
@@ -18,7 +18,7 @@ use crate::state::{stream, transaction};
 use crate::tracking::capture::appender::Appender;
 use crate::tracking::capture::trigger::write_all;
 use crate::tracking::past::histories::with_histories;
-use crate::tracking::scopes::streams::may_write;
+use crate::tracking::scopes::streams::{Waiver, may_write};
 use crate::tracking::table::row_text::{Content, Row, is_same};
 use crate::tracking::table::text_settings::Settings;
 use crate::tracking::table::{self, Part, Tracked, linked_streams};
@@ -46,6 +46,8 @@ struct Guard {
     underinformed: BTreeSet<u32>,
     writable: BTreeMap<Part, bool>,
     has_skipped_insert: bool,
+    /// Present once the script has met a stranded row.
+    waiver: Option<Waiver>,
 }
 
 thread_local! {
@@ -115,7 +117,7 @@ pub fn finish() -> Result<()> {
     lower()?;
     let watched =
         transaction::with(|t| t.step.as_ref().filter(|step| step.changed.is_some()).map(|step| step.doubts_inserts));
-    let (Guard { moment: Some(moment), passed, .. }, Some(doubts_inserts)) = (GUARD.take(), watched) else {
+    let (Guard { moment: Some(moment), passed, waiver, .. }, Some(doubts_inserts)) = (GUARD.take(), watched) else {
         return Ok(());
     };
     write_all()?;
@@ -140,16 +142,18 @@ pub fn finish() -> Result<()> {
     }
     for ((table, stream, doubt), keys) in doubts {
         let part = table::find(table.into())?.and_then(|tracked| tracked.part_in(&stream));
-        part.map_or(Ok(()), |part| mark(&part, &keys, moment.step, doubt))?;
+        let append = if waiver.is_some() { append_marks } else { mark };
+        part.map_or(Ok(()), |part| append(&part, &keys, moment.step, doubt))?;
     }
     Ok(())
 }
 
 /// Appends events that change nothing, and that health reports until they are closed.
 pub fn mark(part: &Tracked, keys: &[String], step: u32, doubt: Doubt) -> Result<()> {
-    if !is_writable(part)? {
-        return Ok(());
-    }
+    if is_writable(part)? { append_marks(part, keys, step, doubt) } else { Ok(()) }
+}
+
+fn append_marks(part: &Tracked, keys: &[String], step: u32, doubt: Doubt) -> Result<()> {
     catalog::note_contested(part.table, StreamId::of_name(part.stream_name()), keys)?;
     spi::as_table_owner(part.table, || {
         let mut appender = Appender::open(part)?;
@@ -220,7 +224,8 @@ unsafe fn passes_over(trigger: &pg_sys::TriggerData, moment: &Moment) -> Result<
         }
         if event == pg_sys::TRIGGER_EVENT_UPDATE {
             let new = Row::of_slot(trigger.tg_newslot).in_root(partition.as_deref());
-            if !is_writable(&tracked.part_of(&new)?)? {
+            let destination = tracked.part_of(&new)?;
+            if destination.part != part.part && !is_writable(&destination)? {
                 return Ok(true);
             }
             is_change = !tracked.columns.iter().all(|column| is_same(column, &row, &new));
@@ -229,7 +234,10 @@ unsafe fn passes_over(trigger: &pg_sys::TriggerData, moment: &Moment) -> Result<
         (tracked, part, key)
     };
     if !is_writable(&part)? {
-        return Ok(true);
+        if !is_stranded(&part, &key, moment)? {
+            return Ok(true);
+        }
+        GUARD.with_borrow_mut(|guard| _ = guard.waiver.get_or_insert_with(Waiver::begin));
     }
     let is_underinformed =
         is_change && GUARD.with_borrow(|guard| guard.underinformed.contains(&tracked.table.to_u32()));
@@ -255,6 +263,16 @@ unsafe fn passes_over(trigger: &pg_sys::TriggerData, moment: &Moment) -> Result<
         GUARD.with_borrow_mut(|guard| guard.passed.insert(place, has_unseen));
     }
     Ok(true)
+}
+
+/// Returns true if a row has a write of this site that the author had not seen. No other site may ever convert that.
+fn is_stranded(part: &Tracked, key: &str, moment: &Moment) -> Result<bool> {
+    if stream::table_by_name(part.stream_name())?.is_none() {
+        return Ok(false);
+    }
+    let mut changes = with_histories(part, Visibility::Latest, |histories| histories.changes(key))?;
+    changes.retain(|change| change.mark.site == moment.here.0);
+    Ok(!changes.is_empty() && !moment.has_judged(&changes, StreamId::of_name(part.stream_name())))
 }
 
 /// A child without a scope may get its parent later, unless that was skipped.

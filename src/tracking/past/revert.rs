@@ -146,7 +146,7 @@ fn in_order(parts: Vec<(Tracked, BTreeSet<String>)>) -> Result<Vec<(Tracked, BTr
 
 fn apply_to(tracked: Tracked, stream: &Stream, keys: BTreeSet<String>) -> Result<()> {
     let table = tracked.table;
-    let _reverting = streams::Reverting::begin();
+    let _waiver = streams::Waiver::begin();
     refuse_unfinished(table)?;
     catalog::note_reverts(&stream.name)?;
     let access = catalog::row_access(table)?;

@@ -15,21 +15,21 @@ use std::cell::Cell;
 use std::time::Instant;
 
 thread_local! {
-    static IS_REVERTING: Cell<bool> = const { Cell::new(false) };
+    static IS_WAIVED: Cell<bool> = const { Cell::new(false) };
 }
 
-/// While this lives, rows need no right to their scope, so that a site can take back what no peer takes.
-pub struct Reverting(bool);
+/// While this lives, rows need no right to their scope, so that a site can revert or convert what no peer takes.
+pub struct Waiver(bool);
 
-impl Reverting {
-    pub fn begin() -> Reverting {
-        Reverting(IS_REVERTING.replace(true))
+impl Waiver {
+    pub fn begin() -> Waiver {
+        Waiver(IS_WAIVED.replace(true))
     }
 }
 
-impl Drop for Reverting {
+impl Drop for Waiver {
     fn drop(&mut self) {
-        IS_REVERTING.set(self.0);
+        IS_WAIVED.set(self.0);
     }
 }
 
@@ -38,7 +38,7 @@ pub fn before_write(part: &Tracked) -> Result<()> {
     let Part::Scope(name) = &part.part else { return Ok(()) };
     let generation = shared::database()?.peers_generation();
     let last = part.open_scopes.borrow().get(&part.part).copied();
-    if !IS_REVERTING.get()
+    if !IS_WAIVED.get()
         && last.is_none_or(|(at, seen)| seen != generation || at.elapsed() >= linked_streams::CHECK_EVERY)
     {
         if !spi::with_latest_snapshot(|| may_write(part))? {

@@ -71,6 +71,26 @@ async fn restored_follower_does_not_wait_for_its_events_of_a_withdrawn_scope() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn script_converts_only_the_stranded_rows_of_a_withdrawn_scope() {
+    let firm = Firm::new(SCOPES).await;
+    let (hub, both) = (&firm.hub, firm.shop("district", "north,south").await);
+    cut(&both).await;
+    both.run("INSERT INTO sale VALUES ('stranded', 'south')").await;
+    hub.run("SELECT gundb.grant_scope('district', 'south', withdraw => true)").await;
+    both.run("SELECT gundb.resume_peer('hub')").await;
+    until_says(&both, "SELECT string_agg(code, ' ') FROM gundb.problem", "changes_unsent").await;
+    hub.run("SET LOCAL ROLE app; SELECT gundb.migrate('UPDATE sale SET code = id WHERE code IS DISTINCT FROM id')")
+        .await;
+    until(&both, "SELECT step = 1 FROM gundb.schema_status WHERE is_local").await;
+    let codes = "SELECT string_agg(code, ',' ORDER BY id) FROM sale";
+    assert_eq!(both.value(codes).await, "n,secret code,stranded");
+    hub.run("SELECT gundb.grant_scope('district', 'south')").await;
+    for site in [hub, &both] {
+        until_says(site, codes, "n,secret,stranded").await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn local_objects_of_the_author_stay_out_of_dumps_and_scripts_until_a_script_names_them() {
     let firm = Firm::new(SCOPES).await;
     let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
