@@ -30,7 +30,10 @@ tables | numbers | steps | scopes | fleet)
 production) settings+=(fsync=off max_connections=20 wal_keep_size=1GB gundb.reconnect_max=1) ;;
 # These servers sync, since health would warn otherwise.
 years) settings+=(max_connections=20 autovacuum=off timezone=UTC) ;;
-everything) settings+=(max_connections=20 autovacuum=off gundb.forget_after=0 gundb.reconnect_max=1) ;;
+# A killed server leaves its shared memory behind, unless that is in its directory.
+everything)
+    settings+=(max_connections=20 autovacuum=off gundb.forget_after=0 gundb.reconnect_max=1 dynamic_shared_memory_type=mmap)
+    ;;
 *)
     echo "unknown kind $kind; choose tables, numbers, steps, scopes, fleet, production, years or everything" >&2
     exit 2
