@@ -10,7 +10,7 @@ use crate::migration::plan::{Duty, Job, Plan, starting_at};
 use crate::migration::script::{self, excerpt};
 use crate::migration::statement::{Statements, quotable, track_schemas};
 use crate::migration::status::Report;
-use crate::migration::{account, lists, role};
+use crate::migration::{account, lists, removal, role};
 use crate::pg::scan::Visibility;
 use crate::pg::{activity, guc, parser};
 use crate::state::step::{self, Part, Runner};
@@ -99,6 +99,8 @@ impl Attempt {
         let total: usize = body.parts.iter().map(|part| part.statements.len()).sum();
         let moment = if is_dump { None } else { Some(moment_of(entry)?) };
         transaction::with(|t| t.step.get_or_insert_default().number = moment.as_ref().map(|moment| moment.step));
+        let own_step = moment.as_ref().filter(|moment| moment.author == moment.here.0);
+        let before = own_step.map(|_| removal::before()).transpose()?;
         step::set_roles(body.roles.take());
         self.statements.is_dump = is_dump;
         for table in if body.untracked.is_empty() { Vec::new() } else { catalog::shaped_tables()? } {
@@ -130,6 +132,7 @@ impl Attempt {
         later_rows::finish()?;
         // The author has not meant to hide rows that it had yet to hear of.
         hidden::named_among(emptied, true)?.iter().try_for_each(reveal::without_partition)?;
+        before.zip(own_step).map_or(Ok(()), |(before, moment)| removal::watch_again(before, moment))?;
         for table in if is_dump { catalog::shaped_tables()? } else { Vec::new() } {
             body.detached
                 .get(&table.name)

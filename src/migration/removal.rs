@@ -18,6 +18,7 @@ use crate::tracking::table::Tracked;
 use crate::tracking::table::declarations::declare_name;
 use crate::view::online_build::with_stream;
 use gundb_core::health::{Code, Problem};
+use gundb_core::migration::Moment;
 use gundb_core::tracked::{INSERTED, UPDATED};
 use gundb_core::{Clock, Dot, as_text, quantity};
 use serde::{Deserialize, Serialize};
@@ -113,7 +114,21 @@ fn unused_stream(name: &str) -> Result<String> {
 /// Begins to watch what a step has removed.
 pub fn at_commit(before: &mut Before, step: u32) -> Result<()> {
     free_names(before, true)?;
-    let dropped = before.tracked.iter().filter(|(table, _)| before.dropped.iter().any(|one| one.table == *table));
+    watch(before, step)
+}
+
+/// Runs after a restored author has repeated its step. Only the events count as seen that the step had seen at first.
+pub fn watch_again(before: Before, moment: &Moment) -> Result<()> {
+    let own = before.held.iter().filter(|head| (head.site, head.lane.run()) == (moment.author, moment.run));
+    let held = moment.context.join(&own.collect());
+    watch(&Before { held, ..before }, moment.step)?;
+    // Writes of a dropped column may have arrived before the repetition.
+    catalog::tracked_tables()?.into_iter().try_for_each(|(table, _)| catalog::search_again(table))
+}
+
+fn watch(before: &Before, step: u32) -> Result<()> {
+    let now = catalog::shaped_tables()?;
+    let dropped = before.tracked.iter().filter(|(table, _)| now.iter().all(|other| other.oid != *table));
     let mut removed = Vec::from_iter(dropped.map(|(_, stream)| (stream.clone(), None)));
     let hidden = hidden_ranges(&catalog::tracked_tables()?)?.into_iter().filter(|range| !before.hidden.contains(range));
     removed.extend(hidden.map(|range| (range.stream, Some(range.bounds))));

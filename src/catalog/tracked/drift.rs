@@ -59,15 +59,18 @@ pub fn namesakes_of_histories() -> Result<Vec<UntrackedTable>> {
 }
 
 /// Returns the first site that has dropped a column, and this one if it has, each with the events of other sites that
-/// it held then.
+/// it held then. A restored site may drop one column twice, and then its first drop counts.
 pub fn column_drops(stream: &str, property: &str) -> Result<Vec<(SiteId, Clock)>> {
     let statement = "
-        WITH layout AS (SELECT d.site, d.lane, d.epoch, d.hlc,
+        WITH layout AS (SELECT d.site, d.lane, d.epoch, d.hlc, d.data->'places'->$3::text AS place,
                                EXISTS (SELECT FROM jsonb_each_text(d.data->'columns') c WHERE c.value = $3) AS has_column
                           FROM gundb.definition d WHERE d.key = $1 AND d.type = $2),
-             dropped AS (SELECT DISTINCT ON (site) * FROM layout l
-                          WHERE hlc > (SELECT hlc FROM layout WHERE site = l.site AND has_column ORDER BY hlc DESC LIMIT 1)
-                          ORDER BY site, hlc),
+             last AS (SELECT DISTINCT ON (site) * FROM layout WHERE has_column ORDER BY site, hlc DESC),
+             dropped AS (SELECT DISTINCT ON (site) l.* FROM layout l JOIN last USING (site)
+                          WHERE NOT l.has_column AND EXISTS (SELECT FROM layout WHERE site = l.site AND hlc > last.hlc)
+                            AND EXISTS (SELECT FROM layout WHERE site = l.site AND hlc < l.hlc AND has_column
+                                                             AND (hlc = last.hlc OR place = last.place))
+                          ORDER BY site, l.hlc),
              first AS (SELECT * FROM dropped ORDER BY hlc LIMIT 1)
         SELECT site, lane, epoch FROM dropped
          WHERE site IN (SELECT site FROM first UNION SELECT site FROM gundb.own_run) ORDER BY hlc";

@@ -341,6 +341,27 @@ async fn step_runs_once_through_kills_and_restores_of_its_author() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn author_that_repeats_its_lost_step_warns_of_writes_to_what_it_has_dropped() {
+    let mut pair = Pair::following().await;
+    pair.migrate("CREATE TABLE color (id int PRIMARY KEY); ALTER TABLE color OWNER TO app").await;
+    pair.until_north("1 done").await;
+    pair.north.run("SELECT gundb.follow_schema('hub', 'shop', until => 1)").await;
+    let backup = pair.restart_hub(None).await;
+    pair.migrate("ALTER TABLE product DROP name; DROP TABLE color").await;
+    until(&pair.north, "SELECT max(step) = 2 FROM gundb.migration").await;
+    pair.cut().await;
+    pair.north.run("UPDATE product SET name = 'late'; INSERT INTO color VALUES (1)").await;
+    pair.restart_hub(Some(backup)).await;
+    // The step cannot run yet, so the writes are there first.
+    pair.hub.run("ALTER ROLE app NOLOGIN").await;
+    pair.heal().await;
+    until(&pair.hub, "SELECT name = 'late' FROM product").await;
+    pair.hub.run("ALTER ROLE app LOGIN").await;
+    let codes = "SELECT string_agg(code, ' ' ORDER BY code) FROM gundb.problem WHERE code ~ '_written'";
+    until_says(&pair.hub, codes, "dropped_column_written removed_table_written").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn follower_hides_only_the_ranges_that_its_author_hides() {
     let pair = Pair::apart().await;
     let Pair { hub, north, .. } = &pair;
