@@ -3,12 +3,14 @@
 //! Must hold: entries are appended under one lock, which lasts until the commit. So steps are numbered in commit order.
 
 use crate::catalog::{self, SchemaNote, SchemaProgress};
-use crate::error::{Error, Result, state};
+use crate::error::{Error, Failure, Result, state};
+use crate::log::{consumer, heads};
 use crate::migration::entries::Body;
 use crate::migration::plan::{Plan, starting_at};
 use crate::migration::role::{self, Role};
 use crate::migration::{account, lists, rehearsal, removal, script, status};
-use crate::pg::{boundary, partition, spi, wal};
+use crate::pg::scan::Visibility;
+use crate::pg::{boundary, parser, partition, spi, wal};
 use crate::sql_function;
 use crate::state::step::{self, Before, Draft, Part, ShapedTable};
 use crate::state::transaction;
@@ -16,6 +18,7 @@ use crate::tracking::partitions::hidden;
 use crate::tracking::past::untracked_tables;
 use gundb_core::migration::objects::ObjectChanges;
 use gundb_core::migration::{Entry, Kind, Next, TableChange, ancestors};
+use gundb_core::stream_name::is_permanent;
 use pgrx::pg_sys::{Datum, Oid};
 use std::cell::RefCell;
 use std::collections::{BTreeMap, HashSet};
@@ -33,10 +36,31 @@ sql_function! {
         }
         require_all_steps(&plan)?;
         begin_step().and_then(|()| number_rows())?;
+        let is_stale = note_epoch(&plan, &mut part)?;
         rehearsal::run(&mut part, &lines)?;
+        if is_stale && part.ended.is_some() {
+            return Err(Error::new(state::SERIALIZATION, "could not serialize access due to arriving events")
+                .detail("Followers would assume that the script has seen their rows.")
+                .hint("Repeat the transaction, or run it at READ COMMITTED.")
+                .into());
+        }
         add_to_step(part)?;
         Ok(Datum::from(plan.position().number + 1))
     }
+}
+
+/// Notes which events a script that may write rows will see. Returns true if the snapshot hides some of them.
+fn note_epoch(plan: &Plan, part: &mut Part) -> Result<bool> {
+    let (own, statements) = (plan.role.own, part.statements.iter().map(|text| parser::split(text)));
+    let statements = statements.collect::<Result<Vec<_>>>()?;
+    if statements.iter().flatten().all(|(_, parsed)| parsed.is_ddl()) || !status::has_followers(own)? {
+        return Ok(false);
+    }
+    // An epoch travels and is kept only if an event names it.
+    status::Report::of(plan, &plan.duty()?)?.append()?;
+    part.epoch = catalog::epoch_of_last_report(own)?;
+    let rows = |at| Ok::<_, Failure>(heads::clock(None, at)?.restrict(|site, id| site != own && !is_permanent(id)));
+    spi::as_owner(|| Ok(!consumer::sees_new_events() && rows(Visibility::Snapshot)? != rows(Visibility::Latest)?))
 }
 
 /// Raises an error unless the caller may append an entry.

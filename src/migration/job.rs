@@ -110,7 +110,9 @@ impl Attempt {
         }
         for part in &body.parts {
             if let Some(moment) = &moment {
+                let before = part.epoch.map(|number| catalog::epoch_clock(&moment.author, moment.run, number));
                 later_rows::set_moment(Moment {
+                    context: before.transpose()?.flatten().unwrap_or_else(|| moment.context.clone()),
                     hlc: part.ended.unwrap_or(moment.hlc),
                     lacking: lacking_streams(entry, part)?,
                     is_unproven: part.is_unproven,

@@ -89,7 +89,11 @@ impl Report {
     /// Tells the other sites, unless they know.
     pub fn publish(&self, own: SiteId) -> Result<()> {
         let is_known = reports()?.remove(&own).map(|(_, last)| last).unwrap_or_default() == *self;
-        if is_known { Ok(()) } else { catalog::define_for_table(SCHEMA_REPORTED, SCHEMA_STREAM, self) }
+        if is_known { Ok(()) } else { self.append() }
+    }
+
+    pub fn append(&self) -> Result<()> {
+        catalog::define_for_table(SCHEMA_REPORTED, SCHEMA_STREAM, self)
     }
 }
 

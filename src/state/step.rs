@@ -18,6 +18,9 @@ pub struct Part {
     /// The time at which a script that writes tracked tables had begun at the author.
     #[serde(with = "as_text::optional", default, skip_serializing_if = "Option::is_none")]
     pub begun: Option<Hlc>,
+    /// The epoch of the author's run at that time. The step's own also covers the events that arrived meanwhile.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub epoch: Option<u64>,
     /// The time at which that script had ended.
     #[serde(with = "as_text::optional", default, skip_serializing_if = "Option::is_none")]
     pub ended: Option<Hlc>,

@@ -99,6 +99,14 @@ pub fn first_reports_of(step: u32) -> Result<Vec<(SiteId, Hlc)>> {
     Query::owner(Mode::Latest).rows(statement, &args, |row| Some((row.site(1)?, row.hlc(2)?)))
 }
 
+/// Returns the number of the epoch that a site's last report names.
+pub fn epoch_of_last_report(site: SiteId) -> Result<Option<u64>> {
+    let statement =
+        "SELECT epoch FROM gundb.definition WHERE key = $1 AND type = $2 AND site = $3 ORDER BY hlc DESC LIMIT 1";
+    let args = [arg::text(SCHEMA_STREAM), arg::text(SCHEMA_REPORTED), arg::site(site)];
+    Ok(Query::owner(Mode::Latest).rows(statement, &args, |row| row.int8(1))?.pop().map(i64::cast_unsigned))
+}
+
 /// Returns true if any site has reported on steps.
 pub fn has_schema_reports() -> Result<bool> {
     let statement = "SELECT FROM gundb.definition WHERE key = $1 AND type = $2 LIMIT 1";

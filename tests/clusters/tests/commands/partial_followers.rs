@@ -40,7 +40,7 @@ async fn script_converts_the_rows_whose_changes_have_not_come_with_its_step() {
     let firm = Firm::new(SCOPES).await;
     let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
     cut(&north).await;
-    hub.run("SET LOCAL ROLE app; SELECT gundb.migrate('UPDATE sale SET code = id WHERE code IS NULL')").await;
+    hub.run("SET LOCAL ROLE app; SELECT gundb.migrate('UPDATE sale SET code = id WHERE code IS NULL AND EXISTS (TABLE line)')").await;
     // A hub that has failed over gets its step back like this from a shop with other scopes.
     let clock = north.value("SELECT gundb.site_clock()").await;
     let bundle = hub.value(&format!("SELECT gundb.export_bundle('{{*,!*/*}}', '{clock}')")).await;
@@ -88,6 +88,26 @@ async fn script_converts_only_the_stranded_rows_of_a_withdrawn_scope() {
     for site in [hub, &both] {
         until_says(site, codes, "n,secret,stranded").await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn row_that_arrives_during_a_script_does_not_count_as_converted() {
+    let firm = Firm::new(SCOPES).await;
+    let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
+    until(hub, "SELECT count(*) = 2 FROM gundb.schema_status WHERE state = 'done'").await;
+    let author = firm.server.connect("hub").await;
+    let migrate = "SELECT gundb.migrate('UPDATE sale SET code = id WHERE code IS NULL AND EXISTS (TABLE line)')";
+    author.run("SET ROLE app; BEGIN ISOLATION LEVEL READ COMMITTED").await;
+    author.run(migrate).await;
+    north.run("INSERT INTO sale VALUES ('during', 'north')").await;
+    until(hub, "SELECT count(*) = 3 FROM sale").await;
+    author.run("COMMIT").await;
+    until(hub, "SELECT count(code) = 3 FROM sale").await;
+
+    author.run("BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE sale").await;
+    north.run("INSERT INTO sale VALUES ('hidden', 'north')").await;
+    until(hub, "SELECT count(*) = 4 FROM sale").await;
+    assert_eq!(author.refusal(migrate).await, "40001");
 }
 
 #[tokio::test(flavor = "multi_thread")]
