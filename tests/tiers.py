@@ -70,6 +70,7 @@ TIERS = {
         storm("scopes", "--seeds 1-3,27,90043,90387,93496"),
         storm("production", "--seeds 1-4"),
         storm("years", "--seeds 167 --steps 3 --shrink 20"),
+        storm("everything", "--seeds 710042,720011"),
         storm("numbers", "--seeds 1-3,1082"),
         storm("steps", "--seeds 3,20044"),
         Part("lifecycle", "tests/lifecycle.sh 18"),

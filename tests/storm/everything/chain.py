@@ -143,7 +143,18 @@ class Chain:
 
     def is_at_rest(self) -> bool:
         before = self.changes()
-        return self.exchange() and before == self.changes()
+        is_in_sync = self.exchange()
+        return before == self.changes() and not self.give_up_events() and is_in_sync
+
+    def give_up_events(self) -> bool:
+        """No link brings back the lost events of a withdrawn scope, so the administrator does what health says."""
+        north = self.sites["north"]
+        for name in self.unsettled & {"north", "district"} if north.entitled - north.scopes else ():
+            warning = dict(self.sites[name].warnings()).get("events_lost")
+            if warning and "takes them back" not in warning:
+                self.story.append(f"{name}: -- gives up {self.sites[name].ask('SELECT gundb.give_up_events()')} events")
+                return True
+        return False
 
     def settle(self) -> None:
         self.story.append("-- all lines work, and all sites exchange events")
@@ -155,11 +166,6 @@ class Chain:
         if self.unsettled and south.upstream and self.of_others(south) - south.upstream.parts():
             # South would bring the lost events of other sites after a day. This is the manual's way to have them now.
             self.carry(south, "south", "hub")
-            wait_until(self.is_at_rest, "the sites are at rest")
-        north = self.sites["north"]
-        if north.name in self.unsettled and north.entitled - north.scopes and "events_lost" in dict(north.warnings()):
-            # No link brings its lost events of a withdrawn scope, so the administrator does what health says.
-            self.story.append(f"north: -- gives up {north.ask('SELECT gundb.give_up_events()')} events")
             wait_until(self.is_at_rest, "the sites are at rest")
         self.unsettled.clear()
 
