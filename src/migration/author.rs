@@ -51,8 +51,8 @@ sql_function! {
 
 /// Notes which events a script that may write rows will see. Returns true if the snapshot hides some of them.
 fn note_epoch(plan: &Plan, part: &mut Part) -> Result<bool> {
-    let (own, statements) = (plan.role.own, part.statements.iter().map(|text| parser::split(text)));
-    let statements = statements.collect::<Result<Vec<_>>>()?;
+    let own = plan.role.own;
+    let statements = part.statements.iter().map(|text| parser::split(text)).collect::<Result<Vec<_>>>()?;
     if statements.iter().flatten().all(|(_, parsed)| parsed.is_ddl()) || !status::has_followers(own)? {
         return Ok(false);
     }

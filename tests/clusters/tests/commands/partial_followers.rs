@@ -11,7 +11,8 @@ async fn script_that_reads_scopes_does_not_judge_all_rows_by_those_of_one_shop()
     let firm =
         Firm::new(&format!("ALTER TABLE sale ADD product int; INSERT INTO product VALUES (1), (2), (3); {SCOPES}"))
             .await;
-    let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
+    let hub = &firm.hub;
+    let north = firm.shop("north", "north").await;
     hub.run("UPDATE sale SET product = CASE id WHEN 'n' THEN 1 ELSE 2 END").await;
     let products = "SELECT concat('[', string_agg(id::text, ' ' ORDER BY id), ']') FROM product";
     let weed = "SET ROLE app; SELECT gundb.migrate('DELETE FROM product p WHERE NOT EXISTS (SELECT FROM sale WHERE product = p.id)'); RESET ROLE";
@@ -38,7 +39,8 @@ async fn script_that_reads_scopes_does_not_judge_all_rows_by_those_of_one_shop()
 #[tokio::test(flavor = "multi_thread")]
 async fn script_converts_the_rows_whose_changes_have_not_come_with_its_step() {
     let firm = Firm::new(SCOPES).await;
-    let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
+    let hub = &firm.hub;
+    let north = firm.shop("north", "north").await;
     cut(&north).await;
     hub.run("SET LOCAL ROLE app; SELECT gundb.migrate('UPDATE sale SET code = id WHERE code IS NULL AND EXISTS (TABLE line)')").await;
     // A hub that has failed over gets its step back like this from a shop with other scopes.
@@ -55,8 +57,10 @@ async fn script_converts_the_rows_whose_changes_have_not_come_with_its_step() {
 #[tokio::test(flavor = "multi_thread")]
 async fn restored_follower_does_not_wait_for_its_events_of_a_withdrawn_scope() {
     let firm = Firm::new(SCOPES).await;
-    let (hub, both) = (&firm.hub, firm.shop("district", "north,south").await);
-    let (dumped, recovery) = (dump(&firm.server, "district"), both.value("SELECT gundb.recovery_code()").await);
+    let hub = &firm.hub;
+    let both = firm.shop("district", "north,south").await;
+    let dumped = dump(&firm.server, "district");
+    let recovery = both.value("SELECT gundb.recovery_code()").await;
     both.run("UPDATE sale SET total = 5").await;
     until(hub, "SELECT bool_and(total = 5) FROM sale").await;
     hub.run("DROP DATABASE district WITH (FORCE)").await;
@@ -73,7 +77,8 @@ async fn restored_follower_does_not_wait_for_its_events_of_a_withdrawn_scope() {
 #[tokio::test(flavor = "multi_thread")]
 async fn script_converts_only_the_stranded_rows_of_a_withdrawn_scope() {
     let firm = Firm::new(SCOPES).await;
-    let (hub, both) = (&firm.hub, firm.shop("district", "north,south").await);
+    let hub = &firm.hub;
+    let both = firm.shop("district", "north,south").await;
     cut(&both).await;
     both.run("INSERT INTO sale VALUES ('stranded', 'south')").await;
     hub.run("SELECT gundb.grant_scope('district', 'south', withdraw => true)").await;
@@ -93,7 +98,8 @@ async fn script_converts_only_the_stranded_rows_of_a_withdrawn_scope() {
 #[tokio::test(flavor = "multi_thread")]
 async fn row_that_arrives_during_a_script_does_not_count_as_converted() {
     let firm = Firm::new(SCOPES).await;
-    let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
+    let hub = &firm.hub;
+    let north = firm.shop("north", "north").await;
     until(hub, "SELECT count(*) = 2 FROM gundb.schema_status WHERE state = 'done'").await;
     let author = firm.server.connect("hub").await;
     let migrate = "SELECT gundb.migrate('UPDATE sale SET code = id WHERE code IS NULL AND EXISTS (TABLE line)')";
@@ -113,7 +119,8 @@ async fn row_that_arrives_during_a_script_does_not_count_as_converted() {
 #[tokio::test(flavor = "multi_thread")]
 async fn local_objects_of_the_author_stay_out_of_dumps_and_scripts_until_a_script_names_them() {
     let firm = Firm::new(SCOPES).await;
-    let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
+    let hub = &firm.hub;
+    let north = firm.shop("north", "north").await;
     until(hub, "SELECT count(*) = 1 FROM gundb.schema_note WHERE name = 'objects'").await;
     let objects = "SELECT concat(to_regclass('by_total'), to_regclass('totals'), to_regproc('one'), '.')";
     hub.run(
