@@ -1,6 +1,6 @@
 //! The rows that a script means at a follower, and the writes that its step has missed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::migration::Moment;
 use gundb_core::tracked::{ADD, Change, Doubt, INSERTED, Loss, STEP, UPDATED};
@@ -126,12 +126,14 @@ fn write_is_a_loss_if_only_an_overwritten_conversion_has_seen_it() {
     network.write(TOKYO, UPDATED, json!({"price": 2}));
     network.write(LIMA, UPDATED, json!({"amount": 3}));
     convert(&mut network, PARIS, 1);
-    for (follower, total, missed) in [(TOKYO, 2, "amount"), (LIMA, 3, "price")] {
+    // The second conversion also disagrees with the first.
+    for (follower, total, missed) in [(TOKYO, 2, &["amount"][..]), (LIMA, 3, &["price", "total"])] {
         network.send(PARIS, follower);
         convert(&mut network, follower, total);
         let history = network.history();
         let losses = history.beside_steps(|_| false);
-        assert!(!losses.is_empty() && losses.iter().all(|(one, _)| one.other.write().unwrap().values[0].0 == missed));
+        let columns = BTreeSet::from_iter(losses.iter().map(|(one, _)| &*one.other.write().unwrap().values[0].0));
+        assert_eq!(Vec::from_iter(columns), missed);
     }
     network.meet();
     convert(&mut network, LIMA, 6);
