@@ -5,8 +5,8 @@
 # Only the two base images are pulled, and both can be overridden. Containers do not run as root. Secrets are read at
 # container start and are not stored in any layer. Any Docker builder works.
 
-# Debian 12 with Rust 1.95 or newer, to compile; with PREBUILT any Debian 12.
-ARG RUST_IMAGE=rust:1.95-bookworm
+# Debian 12 with Rust 1.100 or newer, to compile; with PREBUILT any Debian 12.
+ARG RUST_IMAGE=rust:1.100-bookworm
 # The base of both images.
 ARG DEBIAN_IMAGE=debian:bookworm-slim
 

@@ -13,7 +13,7 @@ x-site: &site
     dockerfile: docker/Dockerfile
     target: server
     args:
-      RUST_IMAGE: ${RUST_IMAGE:-rust:1.95-bookworm}
+      RUST_IMAGE: ${RUST_IMAGE:-rust:1.100-bookworm}
       DEBIAN_IMAGE: ${DEBIAN_IMAGE:-debian:bookworm-slim}
       PREBUILT: ${PREBUILT:-}
   restart: unless-stopped

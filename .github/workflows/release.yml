@@ -28,7 +28,7 @@ jobs:
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
-    container: rust:1.95-bookworm
+    container: rust:1.100-bookworm
     steps:
       - uses: actions/checkout@v4
       - uses: mamba-org/setup-micromamba@v2
@@ -47,7 +47,7 @@ jobs:
     runs-on: ${{ matrix.runner }}
     container:
       # Debian 12, so that the programs need no newer C library than its own.
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # The test of the packages mounts /proc in a namespace.
       options: --privileged
     steps:

@@ -14,7 +14,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # Tests mount small file systems to fill them, and keep their servers in memory.
       options: --privileged --init --shm-size 8g
     steps:

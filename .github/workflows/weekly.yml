@@ -17,7 +17,7 @@ jobs:
         target: [test-long, test-mixed, test-memcheck]
     runs-on: ubuntu-24.04
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init --shm-size 8g
     steps:
       - uses: actions/checkout@v4
@@ -32,7 +32,7 @@ jobs:
   assertions:
     runs-on: ubuntu-24.04
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --init
     steps:
       - uses: actions/checkout@v4

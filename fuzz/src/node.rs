@@ -2,7 +2,7 @@
 
 use gundb_node::view::Definition;
 use gundb_node::{Edge, New, Options};
-use redb::StorageBackend;
+use redb4::StorageBackend;
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 

@@ -143,7 +143,8 @@ pub fn has_function(name: &CStr) -> bool {
         let cache = pg_sys::SysCacheIdentifier::PROCNAMEARGSNSP as i32;
         let list = pg_sys::SearchSysCacheList(cache, 1, name.as_ptr().into(), Datum::null(), Datum::null());
         let is_own = |member: &*mut pg_sys::CatCTup| {
-            (*pg_sys::GETSTRUCT(&raw mut (**member).tuple).cast::<pg_sys::FormData_pg_proc>()).pronamespace == schema
+            (*pg_sys::GETSTRUCT!(&raw mut (**member).tuple).get().cast::<pg_sys::FormData_pg_proc>()).pronamespace
+                == schema
         };
         let exists = (*list).members.as_slice((*list).n_members as usize).iter().any(is_own);
         pg_sys::ReleaseCatCacheList(list);

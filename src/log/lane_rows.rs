@@ -28,7 +28,7 @@ pub fn can_scan(query: &Query) -> Result<bool> {
 
 /// Returns rows of a lane in the active snapshot. Each has a tuple of its own in the current memory context.
 pub fn scan(query: &Query, table: Oid, lane: &LaneKey, seqs: RangeInclusive<u64>) -> Result<Vec<Selected>> {
-    pg_sys::check_for_interrupts!();
+    pgrx::check_for_interrupts();
     let mut rows = Vec::with_capacity(seqs.size_hint().0);
     // SAFETY: the relation is open for as long as the scan, and begins with the columns of an event.
     with_table(table, |relation| unsafe {

@@ -135,7 +135,7 @@ unsafe fn store(relation: pg_sys::Relation, stream: &Stream, tuple: pg_sys::Heap
             if has_id {
                 // `HeapTupleHeaderSetSpeculativeToken`
                 let token = SpeculativeInsertionLockAcquire(GetCurrentTransactionId());
-                pgrx::itemptr::item_pointer_set_all(&mut (*(*tuple).t_data).t_ctid, token, SPECULATIVE_OFFSET);
+                pg_sys::ItemPointerSet!(&raw mut (*(*tuple).t_data).t_ctid, token, SPECULATIVE_OFFSET).get();
             }
             let options = if has_id { SPECULATIVE } else { 0 };
             heap_insert(relation, tuple, GetCurrentCommandId(true), options, core::ptr::null_mut());

@@ -136,7 +136,7 @@ impl Expectation<'_> {
                     writer if is_of_run => open.push(writer),
                     _ => {}
                 }
-                pg_sys::check_for_interrupts!();
+                pgrx::check_for_interrupts();
             }
             pg_sys::systable_endscan(scan);
         }

@@ -9,16 +9,23 @@ use pgrx::pg_sys::{self, Datum, Oid};
 /// Difference between the epochs of stamps (1970) and of PostgreSQL's timestamps (2000).
 pub const MICROSECONDS_1970_TO_2000: i64 = 946_684_800_000_000;
 
+/// Length of the long header of a varlena.
+const HEADER_BYTES: usize = pg_sys::VARHDRSZ as usize;
+
 /// Copies bytes into a fresh varlena.
 pub fn varlena(bytes: &[u8]) -> Datum {
     // SAFETY: the allocation has room for the header and the bytes.
+    unsafe { write_varlena(pg_sys::palloc(HEADER_BYTES + bytes.len()).cast(), bytes) }
+}
+
+/// # Safety
+/// `pointer` is aligned for a header, and has room for it and the bytes.
+unsafe fn write_varlena(pointer: *mut pg_sys::varlena, bytes: &[u8]) -> Datum {
     unsafe {
-        let size = bytes.len() + pg_sys::VARHDRSZ;
-        let pointer = pg_sys::palloc(size).cast::<pg_sys::varlena>();
-        pgrx::set_varsize_4b(pointer, size as i32);
-        core::ptr::copy_nonoverlapping(bytes.as_ptr(), pointer.cast::<u8>().add(pg_sys::VARHDRSZ), bytes.len());
-        Datum::from(pointer)
+        pg_sys::SET_VARSIZE_4B!(pointer, (HEADER_BYTES + bytes.len()) as i32).get();
+        core::ptr::copy_nonoverlapping(bytes.as_ptr(), pointer.cast::<u8>().add(HEADER_BYTES), bytes.len());
     }
+    Datum::from(pointer)
 }
 
 /// Memory for one varlena after the other, which saves an allocation for each.
@@ -28,15 +35,9 @@ pub struct VarlenaBuffer(Vec<u32>);
 impl VarlenaBuffer {
     /// Returns bytes as a varlena, which is valid until the next call.
     pub fn set(&mut self, bytes: &[u8]) -> Datum {
-        let size = bytes.len() + pg_sys::VARHDRSZ;
-        self.0.resize(size.div_ceil(size_of::<u32>()), 0);
-        let pointer = self.0.as_mut_ptr().cast::<pg_sys::varlena>();
+        self.0.resize((HEADER_BYTES + bytes.len()).div_ceil(size_of::<u32>()), 0);
         // SAFETY: the buffer is aligned for the header, and has room for it and the bytes.
-        unsafe {
-            pgrx::set_varsize_4b(pointer, size as i32);
-            core::ptr::copy_nonoverlapping(bytes.as_ptr(), pointer.cast::<u8>().add(pg_sys::VARHDRSZ), bytes.len());
-        }
-        Datum::from(pointer)
+        unsafe { write_varlena(self.0.as_mut_ptr().cast(), bytes) }
     }
 }
 
@@ -120,11 +121,15 @@ pub unsafe fn bytes_of<'a>(datum: Datum) -> &'a [u8] {
     unsafe {
         let mut pointer = datum.cast_mut_ptr::<pg_sys::varlena>();
         // Values that are stored plainly, as almost all are, need no call.
-        let plain = pgrx::varatt_is_4b_u(pointer) || pgrx::varatt_is_1b(pointer) && !pgrx::varatt_is_1b_e(pointer);
+        let plain =
+            pg_sys::VARATT_IS_4B_U!(pointer) || pg_sys::VARATT_IS_1B!(pointer) && !pg_sys::VARATT_IS_1B_E!(pointer);
         if !plain {
             pointer = pg_sys::pg_detoast_datum_packed(pointer);
         }
-        core::slice::from_raw_parts(pgrx::vardata_any(pointer).cast::<u8>(), pgrx::varsize_any_exhdr(pointer))
+        core::slice::from_raw_parts(
+            pg_sys::VARDATA_ANY!(pointer).get().cast::<u8>(),
+            pg_sys::VARSIZE_ANY_EXHDR!(pointer).get_usize(),
+        )
     }
 }
 
@@ -135,11 +140,7 @@ pub unsafe fn bytes_of<'a>(datum: Datum) -> &'a [u8] {
 pub unsafe fn copy_out(datum: Datum) -> Datum {
     unsafe {
         let bytes = bytes_of(datum);
-        let size = bytes.len() + pg_sys::VARHDRSZ;
-        let pointer = pg_sys::SPI_palloc(size).cast::<pg_sys::varlena>();
-        pgrx::set_varsize_4b(pointer, size as i32);
-        core::ptr::copy_nonoverlapping(bytes.as_ptr(), pointer.cast::<u8>().add(pg_sys::VARHDRSZ), bytes.len());
-        Datum::from(pointer)
+        write_varlena(pg_sys::SPI_palloc(HEADER_BYTES + bytes.len()).cast(), bytes)
     }
 }
 

@@ -105,7 +105,7 @@ pub fn is_changed_here(table: Oid) -> bool {
     unsafe {
         let tuple = pg_sys::SearchSysCache1(pg_sys::SysCacheIdentifier::RELOID as i32, table.into());
         !tuple.is_null() && {
-            let writer = pg_sys::htup::HeapTupleHeaderGetXmin((*tuple).t_data);
+            let writer = pg_sys::TransactionId::from(pg_sys::HeapTupleHeaderGetXmin!((*tuple).t_data).get_as::<u32>());
             pg_sys::ReleaseSysCache(tuple);
             pg_sys::TransactionIdIsCurrentTransactionId(writer)
         }

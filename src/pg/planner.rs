@@ -162,7 +162,7 @@ fn substitute() -> Option<Oid> {
         if tuple.is_null() {
             return None;
         }
-        let function = &*pg_sys::GETSTRUCT(tuple).cast::<pg_sys::FormData_pg_proc>();
+        let function = &*pg_sys::GETSTRUCT!(tuple).get().cast::<pg_sys::FormData_pg_proc>();
         let substitute = (function.prolang.to_u32() == LANGUAGE_C).then_some(function.oid);
         pg_sys::ReleaseSysCache(tuple);
         substitute

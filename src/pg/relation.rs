@@ -104,7 +104,7 @@ pub fn has_row_security(table: Oid) -> bool {
     unsafe {
         let tuple = pg_sys::SearchSysCache1(pg_sys::SysCacheIdentifier::RELOID as i32, table.into());
         !tuple.is_null() && {
-            let is_enabled = (*pg_sys::GETSTRUCT(tuple).cast::<pg_sys::FormData_pg_class>()).relrowsecurity;
+            let is_enabled = (*pg_sys::GETSTRUCT!(tuple).get().cast::<pg_sys::FormData_pg_class>()).relrowsecurity;
             pg_sys::ReleaseSysCache(tuple);
             is_enabled
         }

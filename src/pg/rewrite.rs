@@ -114,8 +114,8 @@ unsafe fn was_rewritten(table: Oid, snapshot: Snapshot) -> bool {
         if tuple.is_null() {
             return false;
         }
-        let now = *pg_sys::GETSTRUCT(tuple).cast::<FormData_pg_class>();
-        let writer = pg_sys::htup::HeapTupleHeaderGetXmin((*tuple).t_data);
+        let now = *pg_sys::GETSTRUCT!(tuple).get().cast::<FormData_pg_class>();
+        let writer = pg_sys::TransactionId::from(pg_sys::HeapTupleHeaderGetXmin!((*tuple).t_data).get_as::<u32>());
         pg_sys::ReleaseSysCache(tuple);
         let is_seen =
             !pg_sys::XidInMVCCSnapshot(writer, snapshot) && !pg_sys::TransactionIdIsCurrentTransactionId(writer);
@@ -129,7 +129,7 @@ unsafe fn was_rewritten(table: Oid, snapshot: Snapshot) -> bool {
         let mut is_rewritten = false;
         while let Some(tuple) = pg_sys::systable_getnext(scan).as_mut() {
             let is_own_change = pg_sys::TransactionIdIsCurrentTransactionId((*tuple.t_data).t_choice.t_heap.t_xmax);
-            is_rewritten |= !is_own_change && has_new_rows(&*pg_sys::GETSTRUCT(tuple).cast(), &now);
+            is_rewritten |= !is_own_change && has_new_rows(&*pg_sys::GETSTRUCT!(&raw mut *tuple).get().cast(), &now);
         }
         pg_sys::systable_endscan(scan);
         pg_sys::table_close(classes, LOCK);

@@ -243,7 +243,7 @@ impl RowReader {
             if !(*self.memory.value()).isReset {
                 self.memory.reset();
             }
-            pg_sys::check_for_interrupts!();
+            pgrx::check_for_interrupts();
             outcome
         }
     }
@@ -345,8 +345,8 @@ unsafe fn stored<'a>(slot: *mut pg_sys::TupleTableSlot, data_from: Hlc) -> Store
         let nulls = core::slice::from_raw_parts((*slot).tts_isnull, column::COUNT);
         let hlc = stored_hlc(values[column::HLC].value() as i64);
         let kind = text_of(values[column::TYPE]);
-        let data = values[column::DATA].cast_mut_ptr();
-        let is_toasted = || pgrx::varlena::varatt_is_1b_e(data) || pgrx::varlena::varatt_is_4b_c(data);
+        let data = values[column::DATA].cast_mut_ptr::<pg_sys::varlena>();
+        let is_toasted = || pg_sys::VARATT_IS_1B_E!(data) || pg_sys::VARATT_IS_4B_C!(data);
         let is_skipped = hlc < data_from && is_toasted() && !gundb_core::forget::has_outline(kind);
         Stored {
             mark: EventPosition {

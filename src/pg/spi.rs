@@ -520,7 +520,7 @@ pub fn owner_of(table: Oid) -> Result<Oid> {
         if tuple.is_null() {
             return Err(internal(format!("table {} is gone", table.to_u32())));
         }
-        let owner = (*pg_sys::GETSTRUCT(tuple).cast::<pg_sys::FormData_pg_class>()).relowner;
+        let owner = (*pg_sys::GETSTRUCT!(tuple).get().cast::<pg_sys::FormData_pg_class>()).relowner;
         pg_sys::ReleaseSysCache(tuple);
         Ok(owner)
     }

@@ -91,7 +91,7 @@ fn is_forbidden(function: Oid) -> Result<bool> {
             return Ok(false);
         }
         let pg_sys::FormData_pg_proc { proowner, provolatile, .. } =
-            *pg_sys::GETSTRUCT(tuple).cast::<pg_sys::FormData_pg_proc>();
+            *pg_sys::GETSTRUCT!(tuple).get().cast::<pg_sys::FormData_pg_proc>();
         pg_sys::ReleaseSysCache(tuple);
         if proowner == pg_sys::GetUserId() || !pg_sys::superuser() || pg_sys::superuser_arg(proowner) {
             return Ok(false);

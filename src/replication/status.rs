@@ -126,7 +126,7 @@ impl ExchangedStreams {
         };
         let takes_own = peer.theirs.as_ref().is_some_and(|filters| !filters.accepts_any);
         let own = shared::database()?.site();
-        let (push, dialled) = (filter(&peer.mine.push), Some(peer.name.as_str()).filter(|_| peer.role.is_empty()));
+        let (push, dialled) = (filter(&peer.mine.push), peer.role.is_empty().then_some(peer.name.as_str()));
         let scoped = if push.is_all() { Vec::new() } else { if_possible(|| catalog::scoped_tables(dialled))? };
         Ok(ExchangedStreams {
             own,

@@ -19,7 +19,7 @@ impl Writes {
 
     /// Returns the number, which stays until the next write.
     pub fn look(&self) -> u64 {
-        let before = self.0.fetch_update(SeqCst, SeqCst, |number| Some(number.next_multiple_of(2)));
+        let before = self.0.try_update(SeqCst, SeqCst, |number| Some(number.next_multiple_of(2)));
         before.unwrap_or_else(|number| number).next_multiple_of(2)
     }
 

@@ -84,7 +84,7 @@ fn states_of_row(
     let (contexts, mut shown) = (contexts(stream.id), None);
     for (event, values) in view.folder(&contexts).history_after(view.kept_row(key, Visibility::Snapshot)?, events) {
         contexts.check()?;
-        pgrx::check_for_interrupts!();
+        pgrx::check_for_interrupts();
         if values != shown {
             found(&event, values.as_deref())?;
             shown = values;

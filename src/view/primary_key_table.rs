@@ -13,7 +13,7 @@ use crate::error::{Result, internal};
 use crate::pg::boundary::try_pg;
 use crate::pg::relation;
 use pgrx::PgMemoryContexts;
-use pgrx::itemptr::item_pointer_get_block_number_no_check;
+use pgrx::itemptr::item_pointer_get_both;
 use pgrx::pg_sys::{self, Datum, ItemPointerData, Oid, ScanKeyData};
 
 // Unguarded bindings, so that `try_pg` receives the complete error.
@@ -314,9 +314,9 @@ impl PrimaryKeyTable {
 unsafe fn fetch(scan: pg_sys::IndexScanDesc, slot: *mut pg_sys::TupleTableSlot) -> bool {
     unsafe {
         let (relation, mut tid, mut are_all_dead) = ((*scan).heapRelation, (*scan).xs_heaptid, false);
-        let buffer = ReadBuffer(relation, item_pointer_get_block_number_no_check(tid));
+        let buffer = ReadBuffer(relation, item_pointer_get_both(tid).0);
         // Read without a lock, as PostgreSQL does for this purpose.
-        let page = pg_sys::BufferGetPage(buffer).cast::<pg_sys::PageHeaderData>().read_volatile();
+        let page = pg_sys::BufferGetPage!(buffer).get().cast::<pg_sys::PageHeaderData>().read_volatile();
         let free = page.pd_upper.saturating_sub(page.pd_lower);
         if u32::from(page.pd_flags) & pg_sys::PD_PAGE_FULL != 0 || u32::from(free) < pg_sys::BLCKSZ / 10 {
             heap_page_prune_opt(relation, buffer);

@@ -192,7 +192,7 @@ unsafe fn in_new_form(event: Datum, descriptor: pg_sys::TupleDesc, upcasts: &Upc
     let (mut values, mut nulls) = ([Datum::null(); column::COUNT], [false; column::COUNT]);
     // SAFETY: the arrays have an element for each column; type and data are NOT NULL.
     unsafe {
-        let t_len = pgrx::varsize_any(event.cast_mut_ptr()) as u32;
+        let t_len = pg_sys::VARSIZE_ANY!(event.cast_mut_ptr::<pg_sys::varlena>()).get_usize() as u32;
         let mut stored = pg_sys::HeapTupleData { t_len, t_data: event.cast_mut_ptr(), ..Default::default() };
         pg_sys::heap_deform_tuple(&mut stored, descriptor, values.as_mut_ptr(), nulls.as_mut_ptr());
         let Some(data) = upcast::new_form(upcasts, values[column::TYPE], values[column::DATA])? else {

@@ -37,7 +37,7 @@ impl std::fmt::Display for TransactionError {
 
 impl From<TransactionError> for Failure {
     fn from(trouble: TransactionError) -> Failure {
-        let mut sqlstate = [b'X', b'X', b'0', b'0', b'0'];
+        let mut sqlstate = *b"XX000";
         if trouble.sqlstate.len() == sqlstate.len() {
             sqlstate.copy_from_slice(trouble.sqlstate.as_bytes());
         }

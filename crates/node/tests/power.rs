@@ -12,7 +12,7 @@ use std::sync::{Arc, Mutex};
 use crate::support::{Random, every_fold, seed, something};
 use gundb_core::Dot;
 use gundb_node::{Durability, Edge, Kind, Options};
-use redb::StorageBackend;
+use redb4::StorageBackend;
 
 /// Bytes that a disk writes atomically.
 const SECTOR: usize = 512;

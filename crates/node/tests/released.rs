@@ -9,7 +9,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use gundb_node::{Edge, New, Options};
 use gundb_replication::{ClientSession, LinkConfiguration, Next, Request, Response, ServerSession};
-use redb::{StorageBackend, backends::InMemoryBackend};
+use redb4::{StorageBackend, backends::InMemoryBackend};
 use tempfile::tempdir;
 
 /// A call of a recorded session and its answer, as encoded messages. A pull may have neither.

@@ -48,6 +48,7 @@ impl TimeProvider for NoClock {
     }
 }
 
+#[expect(deprecated, reason = "the other provider would bring a fork of OpenSSL into the server")]
 fn algorithms() -> Arc<CryptoProvider> {
     use ring::cipher_suite::{TLS13_AES_128_GCM_SHA256, TLS13_CHACHA20_POLY1305_SHA256};
     Arc::new(CryptoProvider {

@@ -6,7 +6,7 @@ use gundb_trust::Key;
 use gundb_trust::tls::HandshakeKey;
 use rustls::client::ResolvesClientCert;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::{ring, verify_tls13_signature_with_raw_key};
+use rustls::crypto::verify_tls13_signature_with_raw_key;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::server::{ClientHello, ResolvesServerCert};
@@ -100,7 +100,7 @@ macro_rules! verify_signatures {
             shown: &CertificateDer<'_>,
             signature: &DigitallySignedStruct,
         ) -> Result<HandshakeSignatureValid, Error> {
-            let algorithms = ring::default_provider().signature_verification_algorithms;
+            let algorithms = crate::algorithms().signature_verification_algorithms;
             verify_tls13_signature_with_raw_key(message, &shown.as_ref().into(), signature, &algorithms)
         }
 

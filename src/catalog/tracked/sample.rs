@@ -111,6 +111,10 @@ fn stored_bytes(document: Datum) -> Option<u64> {
         }
         let method = if has_lz4() { b'l' } else { b'p' };
         let compressed = try_pg(|| toast_compress_datum(document, method as _)).ok()?;
-        Some(if compressed.is_null() { plain } else { pgrx::varlena::varsize_any(compressed.cast_mut_ptr()) as u64 })
+        Some(if compressed.is_null() {
+            plain
+        } else {
+            pgrx::VARSIZE_ANY!(compressed.cast_mut_ptr::<pgrx::pg_sys::varlena>()).get_as()
+        })
     }
 }

@@ -103,7 +103,7 @@ pub fn history(call: Call, tracked: &Tracked, key: &str) -> Result<Datum> {
             changes.retain(|change| gained.covered.covers(&change.mark.dot(histories.stream.id)));
         }
         histories.history_under(oldest_cut(histories)?.as_ref(), changes).each_state(|change, row| {
-            pgrx::check_for_interrupts!();
+            pgrx::check_for_interrupts();
             let row = row.map(|row| object(tracked, told(tracked, row)));
             if row != shown {
                 let (dot, id) = (ret::dot(&change.mark.dot(histories.stream.id)), ret::uuid(change.id.as_bytes()));

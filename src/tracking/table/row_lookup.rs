@@ -202,10 +202,10 @@ impl Lookup<'_> {
         let Some(last) = blocks.clone().last() else { return Ok(BTreeMap::new()) };
         let (mut keys, mut bounds) = (BTreeMap::<_, Vec<_>>::new(), [pg_sys::ItemPointerData::default(); 2]);
         let [from, to] = &mut bounds;
-        pgrx::itemptr::item_pointer_set_all(from, blocks.start, 1);
-        pgrx::itemptr::item_pointer_set_all(to, last, u16::MAX);
         // SAFETY: the steps of table_beginscan_tidrange; the slot is the table's.
         unsafe {
+            pg_sys::ItemPointerSet!(&raw mut *from, blocks.start, 1).get();
+            pg_sys::ItemPointerSet!(&raw mut *to, last, (u16::MAX)).get();
             let methods = &*(*relation).rd_tableam;
             let (Some(begin), Some(limit), Some(next), Some(end)) =
                 (methods.scan_begin, methods.scan_set_tidrange, methods.scan_getnextslot_tidrange, methods.scan_end)

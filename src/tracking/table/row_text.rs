@@ -462,10 +462,10 @@ pub unsafe fn is_same(column: &Column, before: &Row, after: &Row) -> bool {
     unsafe {
         if column.length == -1 {
             let (a, b) = (a.cast_mut_ptr::<pg_sys::varlena>(), b.cast_mut_ptr::<pg_sys::varlena>());
-            if pgrx::varatt_is_1b_e(a) && pgrx::varatt_is_1b_e(b) {
-                let size = pgrx::varsize_external(a);
+            if pg_sys::VARATT_IS_1B_E!(a) && pg_sys::VARATT_IS_1B_E!(b) {
+                let size = pg_sys::VARSIZE_EXTERNAL!(a).get_usize();
                 let bytes = |value: *mut pg_sys::varlena| core::slice::from_raw_parts(value.cast::<u8>(), size);
-                if size == pgrx::varsize_external(b) && bytes(a) == bytes(b) {
+                if size == pg_sys::VARSIZE_EXTERNAL!(b).get_usize() && bytes(a) == bytes(b) {
                     return true;
                 }
             }

@@ -15,7 +15,7 @@ use crate::state::partitions::{Saved, SavedVersions, Tid};
 use crate::state::transaction;
 use crate::tracking::table::row_text::Row;
 use pgrx::PgMemoryContexts;
-use pgrx::itemptr::{item_pointer_get_both, item_pointer_set_all};
+use pgrx::itemptr::item_pointer_get_both;
 use pgrx::pg_sys::{self, CommandId, HeapTupleHeader};
 use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
@@ -116,10 +116,10 @@ impl Versions {
             None => self.relation,
         };
         let mut tuple = pg_sys::HeapTupleData::default();
-        item_pointer_set_all(&mut tuple.t_self, tid.block, tid.offset);
         let mut buffer = 0;
         // SAFETY: the relation is open; the buffer stays pinned until the value drops.
         unsafe {
+            pg_sys::ItemPointerSet!(&raw mut tuple.t_self, tid.block, (tid.offset)).get();
             let found = pg_sys::heap_fetch(relation, &raw mut *self.any, &mut tuple, &mut buffer, false);
             // A version that is not there has no buffer to release.
             if found { Some(Version { tuple, tid, buffer }) } else { None }
@@ -225,8 +225,8 @@ impl Versions {
             let is_recent = |id: pg_sys::TransactionId| id.into_inner().wrapping_sub(oldest) as i32 >= 0;
             let buffer = pg_sys::ReadBuffer(self.relation(partition), block);
             pg_sys::LockBuffer(buffer, SHARE);
-            let page = pg_sys::BufferGetPage(buffer);
-            let count = pg_sys::PageGetMaxOffsetNumber(page);
+            let page = pg_sys::BufferGetPage!(buffer).get();
+            let count = pg_sys::PageGetMaxOffsetNumber!(page).get_as::<u16>();
             let items = (*page.cast::<pg_sys::PageHeaderData>()).pd_linp.as_slice(count.into());
             let is_changed = |item: &pg_sys::ItemIdData| {
                 let header = &*page.add(item.lp_off() as usize).cast::<pg_sys::HeapTupleHeaderData>();

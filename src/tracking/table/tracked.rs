@@ -187,7 +187,7 @@ impl Description {
 
     /// Returns the properties of the columns that were dropped.
     pub fn dropped_properties(&self) -> impl Iterator<Item = &String> {
-        self.arguments[1..].chunks_exact(2).filter(|pair| pair[0].is_empty()).map(|pair| &pair[1])
+        self.arguments[1..].as_chunks().0.iter().filter(|[column, _]| column.is_empty()).map(|[_, property]| property)
     }
 
     /// Returns the columns that this site has had, and has dropped.
@@ -431,7 +431,8 @@ pub unsafe fn describe(
     // SAFETY: the caller's promise.
     let (table, names, key, constraints) =
         unsafe { ((*relation).rd_id, column_names(relation), key_places(relation)?, constraints::of(relation)) };
-    let renamed = arguments[1..].chunks_exact(2).map(|pair| (&pair[0], &pair[1])).collect::<BTreeMap<_, _>>();
+    let renamed =
+        arguments[1..].as_chunks().0.iter().map(|[column, property]| (column, property)).collect::<BTreeMap<_, _>>();
     let with_property =
         |name: String| (name.clone(), renamed.get(&name).map_or(name.clone(), |other| (*other).clone()));
     let properties = names.into_iter().map(|(place, name)| (place, with_property(name))).collect::<BTreeMap<_, _>>();

@@ -46,8 +46,8 @@ async fn two_sites_converge_through_one_outbound_connection() {
     world.link(0, 1, Duration::ZERO).await;
     world.converge(PATIENCE).await;
     assert_eq!(world.each("SELECT count(*) FROM moves").await, ["2000", "2000"]);
-    for site in 0..2 {
-        world.sites[site].session().await.run("INSERT INTO moves (type, key) VALUES ('Moved', 'live')").await;
+    for site in &world.sites {
+        site.session().await.run("INSERT INTO moves (type, key) VALUES ('Moved', 'live')").await;
     }
     world.converge(Duration::from_secs(5)).await;
     world.assert_well().await;

@@ -156,7 +156,7 @@ fn blank(site: Option<SiteId>, name: &str) -> SiteStatus {
         through: None,
         status: Status::Unknown,
         state: "unknown".to_owned(),
-        reason: Some("it is no peer of this site, nor of a site that reports".to_owned()).filter(|_| site.is_some()),
+        reason: site.is_some().then(|| "it is no peer of this site, nor of a site that reports".to_owned()),
         problems: None,
         since_ms: None,
         contact_ms: None,

@@ -19,7 +19,7 @@ pub async fn status(call: Call) -> Answer {
         let streams = status.streams.iter().map(|stream| {
             json!({
                 "name": stream.name, "events": stream.events, "unsent": stream.unsent,
-                "oldest_unsent_ms": Some(stream.oldest_unsent_ms).filter(|_| stream.unsent > 0),
+                "oldest_unsent_ms": (stream.unsent > 0).then_some(stream.oldest_unsent_ms),
             })
         });
         let peer = |peer: &wire::PeerStatus| {

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use redb::{Database, ReadableDatabase};
+use redb::{CompactionMode, Database, ReadableDatabase};
 
 use crate::durable::sync_directory;
 use crate::error::Result;
@@ -24,7 +24,7 @@ impl Edge {
             let mut database = open_file(&file, options, &Anchor::default())?;
             epochs::pack_all(&database)?;
             if ReadSnapshot::open(&database.begin_read()?)?.metas(meta_keys::ORDERS)?.is_empty() {
-                while database.compact()? {}
+                while database.compact(CompactionMode::Balanced)? {}
             } else {
                 // Free pages, and the free parts of pages, keep their bytes.
                 let new = file.with_extension("redb.new");
@@ -54,6 +54,6 @@ fn copy(database: &Database, file: &Path, new: &Path, options: Options) -> Resul
     transaction.set_two_phase_commit(true);
     ReadSnapshot::open(&database.begin_read()?)?.copy_to(&mut WriteTables::open(&transaction)?)?;
     transaction.commit()?;
-    while copy.compact()? {}
+    while copy.compact(CompactionMode::Balanced)? {}
     Ok(copy.close()?)
 }

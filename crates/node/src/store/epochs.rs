@@ -22,7 +22,7 @@ type Value = &'static [u8];
 /// Returns the row that would contain the epoch.
 pub fn block_of(table: &impl ReadableTable<Key, Value>, epoch: &Epoch) -> Result<Option<EpochBlock>> {
     let (first, last) = (epoch_bytes(&Epoch { number: 0, ..*epoch }), epoch_bytes(epoch));
-    let found = table.range::<&[u8; 30]>(&first..=&last)?.next_back().transpose()?;
+    let found = table.range(&first..=&last)?.next_back().transpose()?;
     found.map(|(key, block)| decode(table, key.value(), block.value())).transpose()
 }
 
@@ -45,7 +45,7 @@ impl Baselines for BaselineRows<'_, '_> {
     type Error = Error;
 
     fn around(&self, id: u64) -> Result<Vec<(u64, Clock)>> {
-        let between = |first, last| self.0.range::<&[u8; 30]>(&baseline_key(first)..=&baseline_key(last));
+        let between = |first, last| self.0.range(&baseline_key(first)..=&baseline_key(last));
         let mut found = Vec::new();
         for row in between(0, id)?.next_back().into_iter().chain(between(id + 1, u64::MAX)?.next()) {
             let (key, clock) = row?;
@@ -85,7 +85,7 @@ pub fn store(table: &mut Table<'_, Key, Value>, run: &Epoch, mut epochs: Vec<Sto
     let key = |number| epoch_bytes(&Epoch { number, ..*run });
     while let Some(first) = epochs.first().map(|epoch| epoch.number) {
         // Epochs from the next row's number on belong to that row.
-        let next = match table.range::<&[u8; 30]>(&key(first.saturating_add(1))..=&key(u64::MAX))?.next() {
+        let next = match table.range(&key(first.saturating_add(1))..=&key(u64::MAX))?.next() {
             Some(row) => Some(epoch_number(row?.0.value())),
             None => None,
         };
@@ -176,7 +176,7 @@ fn unpacked(
     after: Bound<[u8; 30]>,
 ) -> Result<Option<([u8; 30], Vec<EpochBlock>)>> {
     let mut found: Option<([u8; 30], Vec<EpochBlock>)> = None;
-    for row in table.range::<&[u8; 30]>((after.as_ref(), Bound::Unbounded))? {
+    for row in table.range((after.as_ref(), Bound::Unbounded))? {
         let (key, block) = row?;
         let (key, block) = (*key.value(), decode(table, key.value(), block.value())?);
         let (last, rows) = found.get_or_insert((key, Vec::new()));

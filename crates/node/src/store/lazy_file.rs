@@ -9,7 +9,6 @@
 //!
 //! Invariant: the file is valid for redb without this module. If redb allocates otherwise, it only gets longer.
 
-use std::io;
 use std::ops::Bound;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -52,14 +51,14 @@ impl<B: StorageBackend> LazyFile<B> {
         LazyFile { file, lengths: Arc::clone(&anchor.lengths) }
     }
 
-    fn with_lengths<T>(&self, work: impl FnOnce(&mut Lengths) -> io::Result<T>) -> io::Result<T> {
+    fn with_lengths<T>(&self, work: impl FnOnce(&mut Lengths) -> Result<T, BackendError>) -> Result<T, BackendError> {
         match &mut *lock(&self.lengths) {
             Some(lengths) => work(lengths),
             unknown => work(unknown.insert(self.measure()?)),
         }
     }
 
-    fn measure(&self) -> io::Result<Lengths> {
+    fn measure(&self) -> Result<Lengths, BackendError> {
         let physical = self.file.len()?;
         // redb reports a file that is empty or truncated, if it sees the true length.
         if physical <= PAGE {
@@ -92,16 +91,16 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 #[deny(clippy::missing_trait_methods)]
 impl<B: StorageBackend> StorageBackend for LazyFile<B> {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         self.with_lengths(|lengths| Ok(lengths.logical))
     }
 
     /// redb reads only what it has written, so a read beyond the end shows damage, and fails.
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         self.file.read(offset, out)
     }
 
-    fn set_len(&self, length: u64) -> io::Result<()> {
+    fn set_len(&self, length: u64) -> Result<(), BackendError> {
         self.with_lengths(|lengths| {
             if length < lengths.physical {
                 self.file.set_len(length)?;
@@ -112,7 +111,7 @@ impl<B: StorageBackend> StorageBackend for LazyFile<B> {
         })
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
         let physical = self.with_lengths(|lengths| {
             let end = offset + data.len() as u64;
             if end > lengths.physical {
@@ -131,11 +130,11 @@ impl<B: StorageBackend> StorageBackend for LazyFile<B> {
         self.file.write(offset, data)
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         self.file.sync_data()
     }
 
-    fn close(&self) -> io::Result<()> {
+    fn close(&self) -> Result<(), BackendError> {
         self.file.close()
     }
 

@@ -32,6 +32,7 @@
 //! | `signatures` | proofs of events |
 //! | `reports` | reports of other sites |
 //! | `lazy_file` | a file that grows only as far as it is written |
+//! | `given_file` | a storage backend that a program supplies |
 //! | `compact` | compaction of the file |
 //! | `read`, `page` | single events and digests; pages of events |
 //! | `consume` | durable consumers |
@@ -53,6 +54,7 @@ mod failures;
 #[doc(hidden)]
 pub mod forget;
 mod frames;
+mod given_file;
 #[doc(hidden)]
 pub mod keys;
 mod last_words;
@@ -98,7 +100,7 @@ use gundb_core::stream_name::SYSTEM_STREAM;
 use gundb_core::{Clock, SiteId};
 use gundb_replication::Links;
 use redb::backends::FileBackend;
-use redb::{Builder, ConcurrencyMode, Database, ReadableDatabase, StorageBackend};
+use redb::{Builder, ConcurrencyMode, Database, ReadableDatabase};
 use uuid::Uuid;
 
 pub use append::{Appended, New};
@@ -117,6 +119,7 @@ use crate::durable::{create_directories, sync_directory};
 use crate::error::{Error, Kind, Result};
 use crate::store::corruption::catch_corruption;
 use crate::store::failures::Failures;
+use crate::store::given_file::GivenFile;
 use crate::store::lazy_file::{Anchor, LazyFile};
 use crate::store::reader::{ReadSnapshot, Reader, WriteTables};
 use crate::store::shutdown_token::TokenPaths;
@@ -244,10 +247,10 @@ impl Edge {
         Edge::start(Box::new(open), options, TokenPaths::of(&file), Some(file))
     }
 
-    /// Opens or creates a store on any storage backend, such as one that injects faults.
-    pub fn on(backend: impl StorageBackend + Clone, options: Options) -> Result<Edge> {
+    /// Opens or creates a store on any storage backend of redb 4, such as one that injects faults.
+    pub fn on(backend: impl redb4::StorageBackend + Clone, options: Options) -> Result<Edge> {
         let open = move |anchor: &Anchor| {
-            let file = LazyFile::new(backend.clone(), anchor);
+            let file = LazyFile::new(GivenFile(backend.clone()), anchor);
             let database = Builder::new().set_cache_size(options.cache_bytes).create_with_backend(file)?;
             if database.begin_read()?.open_table(STREAM).is_err() {
                 begin(&database)?;
@@ -426,7 +429,7 @@ fn open_file(path: &Path, options: Options, anchor: &Anchor) -> Result<Database>
     if file.metadata()?.len() == 0 {
         return Err(Error::damaged("its file is empty"));
     }
-    Ok(builder(options).create_with_backend(LazyFile::new(FileBackend::new(file)?, anchor))?)
+    Ok(builder(options).create_with_backend(LazyFile::new(FileBackend::new(file), anchor))?)
 }
 
 /// Writes the metadata and the system stream, which every store has.

@@ -379,7 +379,7 @@ macro_rules! reader {
                 catch_corruption(|| {
                     let (first, last) = (id_bytes(id, EventAddress(0)), id_bytes(id, EventAddress(u64::MAX)));
                     let mut places = Vec::new();
-                    for entry in self.id.range::<&[u8; 24]>(&first..=&last)? {
+                    for entry in self.id.range(&first..=&last)? {
                         places.push(place_in_id(entry?.0.value()));
                     }
                     Ok(places)
@@ -395,7 +395,7 @@ macro_rules! reader {
                 catch_corruption(|| {
                     let ends = [*range.start(), *range.end()];
                     let [first, last] = ends.map(|(hash, place)| keyed_bytes(group, hash, place));
-                    for entry in self.keyed.range::<&[u8; 20]>(&first..=&last)? {
+                    for entry in self.keyed.range(&first..=&last)? {
                         let (key, _) = entry?;
                         if !found(hash_in_keyed(key.value()), place_in_keyed(key.value()))? {
                             break;

@@ -234,7 +234,7 @@ impl BundleBuffer for Edge {
             writing.change();
             let (first, last) = (letter_bytes(&id, 0), letter_bytes(&id, u64::MAX));
             // The last byte says whose events the importer may bring.
-            writing.tables.letter.retain_in::<&[u8; 39], _>(&first..=&last, |key, _| key.last() != first.last())?;
+            writing.tables.letter.retain_in(&first..=&last, |key, _| key.last() != first.last())?;
             Ok(())
         })?)
     }

@@ -14,7 +14,7 @@ use gundb_core::retry::RetrySchedule;
 use gundb_core::{Clock, Hlc, Run, SiteId};
 use gundb_replication::Listener;
 use gundb_site::{Timer, Upkeep};
-use redb::{CompactionError, Database, ReadOnlyDatabase, ReadableDatabase, WriteTransaction};
+use redb::{CompactionError, CompactionMode, Database, ReadOnlyDatabase, ReadableDatabase, WriteTransaction};
 
 use crate::error::{Error, Kind, Result};
 use crate::store::apply;
@@ -126,7 +126,7 @@ impl Shared {
     pub fn compact(&self) -> Result<bool> {
         let mut file = self.file.write().unwrap_or_else(PoisonError::into_inner);
         let Some(File::Write(database)) = &mut *file else { return Ok(false) };
-        catch_corruption(|| match database.compact() {
+        catch_corruption(|| match database.compact(CompactionMode::Balanced) {
             Err(CompactionError::TransactionInProgress) => Ok(false),
             other => Ok(other.map(|_| true)?),
         })

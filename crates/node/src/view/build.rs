@@ -145,7 +145,7 @@ fn clear(writing: &mut StoreTransaction<'_, '_>, view: &View) -> Result<()> {
     writing.tables.row.retain_in((group, [].as_slice())..(group + 1, [].as_slice()), |_, _| false)?;
     writing.tables.left_out.retain_in((group, 0)..=(group, u64::MAX), |_, _| false)?;
     let (first, last) = (keyed_bytes(group, 0, EventAddress(0)), keyed_bytes(group, u64::MAX, EventAddress(u64::MAX)));
-    writing.tables.keyed.retain_in::<&[u8; 20], _>(&first..=&last, |_, _| false)?;
+    writing.tables.keyed.retain_in(&first..=&last, |_, _| false)?;
     writing.remove_meta(&meta_keys::walked(group))?;
     writing.remove_meta(&meta_keys::ignored(group))?;
     contested::clear(writing, view)
@@ -214,7 +214,7 @@ fn next_hash(writing: &StoreTransaction<'_, '_>, view: &View, from: Option<u64>)
     use redb::ReadableTable;
     let first = keyed_bytes(view.group, from.unwrap_or(0), EventAddress(0));
     let last = keyed_bytes(view.group, u64::MAX, EventAddress(u64::MAX));
-    let found = writing.tables.keyed.range::<&[u8; 20]>(&first..=&last)?.next().transpose()?;
+    let found = writing.tables.keyed.range(&first..=&last)?.next().transpose()?;
     Ok(found.map(|(key, _)| crate::store::tables::hash_in_keyed(key.value())))
 }
 

@@ -78,8 +78,8 @@ pub(super) fn token_of(metadata: &MetadataMap) -> Option<Token> {
 /// Returns the subject's common name and the DNS names of a certificate.
 pub(crate) fn names_of(certificate: &[u8]) -> Vec<String> {
     let Ok(certificate) = Certificate::from_der(certificate) else { return Vec::new() };
-    let certificate = certificate.tbs_certificate;
-    let attributes = certificate.subject.0.iter().flat_map(|names| names.0.iter());
+    let certificate = certificate.tbs_certificate();
+    let attributes = certificate.subject().iter();
     let mut names: Vec<String> = attributes
         .filter(|attribute| attribute.oid == COMMON_NAME)
         .filter_map(|attribute| {
@@ -88,7 +88,7 @@ pub(crate) fn names_of(certificate: &[u8]) -> Vec<String> {
             text.or_else(|_| PrintableStringRef::try_from(value).map(|text| text.as_str().to_owned())).ok()
         })
         .collect();
-    if let Ok(Some((_, alternatives))) = certificate.get::<SubjectAltName>() {
+    if let Ok(Some((_, alternatives))) = certificate.get_extension::<SubjectAltName>() {
         names.extend(alternatives.0.iter().filter_map(|name| match name {
             GeneralName::DnsName(name) => Some(name.as_str().to_owned()),
             _ => None,

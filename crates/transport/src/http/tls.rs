@@ -14,6 +14,7 @@ use tokio_rustls::TlsAcceptor;
 
 /// Reads the certificates and the key.
 pub(super) fn acceptor(tls: &ServerTls) -> Result<TlsAcceptor, Fault> {
+    #[expect(deprecated, reason = "one provider serves the program and the server")]
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let verifier = match &tls.client_roots {
         None => WebPkiClientVerifier::no_client_auth(),

@@ -15,7 +15,7 @@ use x509_cert::ext::pkix::name::GeneralName;
 /// Returns whether the certificate is valid at this time.
 pub fn is_of_now(certificate: &CertificateDer<'_>, now: UnixTime) -> bool {
     let Ok(certificate) = Certificate::from_der(certificate) else { return false };
-    let validity = certificate.tbs_certificate.validity;
+    let validity = certificate.tbs_certificate().validity();
     let (from, until) = (validity.not_before.to_unix_duration(), validity.not_after.to_unix_duration());
     (from.as_secs()..=until.as_secs()).contains(&now.as_secs())
 }
@@ -24,8 +24,8 @@ pub fn is_of_now(certificate: &CertificateDer<'_>, now: UnixTime) -> bool {
 /// name of a host.
 pub fn is_named(certificate: &CertificateDer<'_>, host: &ServerName<'_>) -> bool {
     let Ok(certificate) = Certificate::from_der(certificate) else { return false };
-    let certificate = certificate.tbs_certificate;
-    let alternatives = match certificate.get::<SubjectAltName>() {
+    let certificate = certificate.tbs_certificate();
+    let alternatives = match certificate.get_extension::<SubjectAltName>() {
         Ok(alternatives) => alternatives.map(|(_, names)| names.0).unwrap_or_default(),
         Err(_) => return false,
     };
@@ -33,7 +33,7 @@ pub fn is_named(certificate: &CertificateDer<'_>, host: &ServerName<'_>) -> bool
         return false;
     }
     let host = host.to_str();
-    let attributes = certificate.subject.0.iter().flat_map(|names| names.0.iter());
+    let attributes = certificate.subject().iter();
     let mut names = attributes.filter(|attribute| attribute.oid == COMMON_NAME).filter_map(|attribute| {
         let value = &attribute.value;
         Utf8StringRef::try_from(value)

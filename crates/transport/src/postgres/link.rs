@@ -365,8 +365,8 @@ async fn protected(dial: &Dial<'_>, mode: SslMode) -> Result<Connected, Fault> {
         return Ok(Connected { probing, ..log_in(Bounded::new(stream, false), NoTls, mode, dial).await? });
     }
     let mut connector = tls::connector(&target.tls)?;
-    let tls = <MakeRustlsConnect as MakeTlsConnect<Bounded<TcpStream>>>::make_tls_connect(&mut connector, &host.name);
-    let tls = tls.map_err(|error| Fault::Tls { host: host.name.clone(), why: error.to_string() })?;
+    let Ok(tls) =
+        <MakeRustlsConnect as MakeTlsConnect<Bounded<TcpStream>>>::make_tls_connect(&mut connector, &host.name);
     let (stream, probing) = connected(target, host).await?;
     Ok(Connected { probing, ..log_in(Bounded::new(stream, true), BoundedTls(tls), mode, dial).await? })
 }

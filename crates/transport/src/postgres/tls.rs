@@ -26,6 +26,7 @@ use tokio_postgres_rustls::MakeRustlsConnect;
 
 /// Returns a TLS connector for a URL's settings, and reads the files that they name.
 pub fn connector(tls: &Tls) -> Result<MakeRustlsConnect, Fault> {
+    #[expect(deprecated, reason = "the other provider would bring a fork of OpenSSL into the server")]
     let provider = Arc::new(ring::default_provider());
     let trust = match &tls.root {
         None => Trust::Anyone,

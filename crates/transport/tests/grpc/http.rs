@@ -66,7 +66,12 @@ async fn get_by_tls(papers: &Papers, address: SocketAddr, own: Option<&str>) -> 
     let certificate = |name: &str| CertificateDer::from_pem_file(papers.path(&format!("{name}.pem"))).unwrap();
     let mut roots = rustls::RootCertStore::empty();
     roots.add(certificate("ours")).unwrap();
-    let config = rustls::ClientConfig::builder().with_root_certificates(roots);
+    #[expect(deprecated, reason = "the program has no other provider")]
+    let provider = rustls::crypto::ring::default_provider().into();
+    let config = rustls::ClientConfig::builder_with_provider(provider)
+        .with_safe_default_protocol_versions()
+        .unwrap()
+        .with_root_certificates(roots);
     let mut config = match own {
         None => config.with_no_client_auth(),
         Some(name) => {

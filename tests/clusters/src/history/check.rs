@@ -29,8 +29,8 @@ pub fn check(history: &History, arbitration: Arbitration) -> Result<Checked, Ano
     let causality = Causality::of(&index)?;
     let checker = Checker { writers: writers(&index), index: &index, causality: &causality };
     let mut order = Order::new(&index, &causality, arbitration);
-    for reader in 0..index.transactions.len() {
-        for read in &index.transactions[reader].reads {
+    for (reader, transaction) in index.transactions.iter().enumerate() {
+        for read in &transaction.reads {
             checker.read(reader, read.key, &read.seen, &mut order)?;
         }
     }

@@ -128,7 +128,8 @@ async fn status_reports_unavailable_information_within_a_second() {
             // A busy machine may stall many tries, but a wait for the lock would stall all.
             let in_time = (0..30).find_map(|_| {
                 let began = Instant::now();
-                Some(site.says(arguments)).filter(|_| began.elapsed() < Duration::from_secs(1))
+                let said = site.says(arguments);
+                (began.elapsed() < Duration::from_secs(1)).then_some(said)
             });
             let told = in_time.unwrap_or_else(|| panic!("{arguments:?} is slow with {table} locked"));
             // Only the Prometheus output contains peers.

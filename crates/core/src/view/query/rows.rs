@@ -331,7 +331,7 @@ fn types_named_by(expression: &Expression) -> Vec<String> {
             operands.iter().collect()
         }
         Expression::Call(Operator::CaseOf, operands) => {
-            let tests = operands.get(1..).unwrap_or_default().chunks_exact(2).filter_map(<[Expression]>::first);
+            let tests = operands.get(1..).unwrap_or_default().as_chunks().0.iter().map(|[test, _]| test);
             operands.first().into_iter().chain(tests).collect()
         }
         _ => Vec::new(),

@@ -40,7 +40,7 @@ fn written(write: impl FnOnce(&mut Table<'_, Key, Value>)) -> Database {
 fn without_baselines(database: &Database) -> Database {
     let table = database.begin_read().unwrap().open_table(EPOCH).unwrap();
     written(|copy| {
-        for (key, block) in table.range::<&[u8; 30]>(&baseline_key(u64::MAX)..).unwrap().map(|row| row.unwrap()) {
+        for (key, block) in table.range(&baseline_key(u64::MAX)..).unwrap().map(|row| row.unwrap()) {
             copy.insert(key.value(), decode(&table, key.value(), block.value()).unwrap().encode().as_slice()).unwrap();
         }
     })
