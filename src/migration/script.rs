@@ -138,7 +138,7 @@ pub fn fills_nulls(statement: &str) -> bool {
 pub fn has_bounds_by_clock(statement: &str) -> bool {
     const WORDS: [&str; 6] = ["now", "today", "tomorrow", "yesterday", "current_date", "localtimestamp"];
     let words = words(statement);
-    let rest = words.windows(2).skip_while(|pair| *pair != ["for", "values"]).map(|pair| pair[1].as_str());
+    let rest = words.array_windows().skip_while(|pair| **pair != ["for", "values"]).map(|[_, word]| word.as_str());
     rest.take_while(|word| *word != "partition").any(|word| WORDS.contains(&word) || word.ends_with("_timestamp"))
 }
 

@@ -16,7 +16,6 @@ use gundb_core::{Chain, Hlc, Lane, Run, SiteId, page};
 use pgrx::itemptr::item_pointer_get_both;
 use pgrx::{PgMemoryContexts, pg_sys};
 use std::collections::BTreeSet;
-use std::convert::Infallible;
 use std::ops::{ControlFlow, RangeInclusive};
 use uuid::Uuid;
 
@@ -570,7 +569,7 @@ impl Scan {
     /// The table is open, as for `head`.
     pub unsafe fn transaction_end(&mut self, site: &SiteId, lane: Lane, seq: u64) -> Option<Head> {
         let mut last = unsafe { self.event(site, lane, seq)? };
-        let Ok(_) = page::transaction_end::<Infallible>(seq, |seq| {
+        let Ok(_) = page::transaction_end::<!>(seq, |seq| {
             let event = unsafe { self.event(site, lane, seq) }.filter(|event| event.xact == last.xact);
             last = event.unwrap_or(last);
             Ok(event.is_some())

@@ -601,8 +601,8 @@ pub fn with_latest_snapshot<T>(f: impl FnOnce() -> Result<T>) -> Result<T> {
     f().inspect(|_| pop())
 }
 
-impl From<core::convert::Infallible> for Failure {
-    fn from(never: core::convert::Infallible) -> Failure {
+impl From<!> for Failure {
+    fn from(never: !) -> Failure {
         match never {}
     }
 }

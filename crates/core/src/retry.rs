@@ -106,7 +106,7 @@ mod tests {
     fn refused_work_is_tried_within_a_minute_however_long_it_has_waited() {
         for took_ms in [0, 3, 2_000, 14_000] {
             let moments = tries(took_ms, 10 * DAY_MS);
-            assert!(moments.windows(2).all(|pair| pair[1] - pair[0] <= 60_000), "{took_ms} ms each");
+            assert!(moments.array_windows().all(|[earlier, later]| later - earlier <= 60_000), "{took_ms} ms each");
         }
     }
 

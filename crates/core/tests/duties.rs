@@ -1,7 +1,6 @@
 //! The next duty of a site whose schema travels.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::ops::Range;
 
 use gundb_core::SiteId;
@@ -11,7 +10,7 @@ use uuid::Uuid;
 
 const HUB: SiteId = SiteId(Uuid::from_u128(1));
 
-type Read<T> = Result<T, Infallible>;
+type Read<T> = Result<T, !>;
 
 /// A follower to which nothing has happened, unless a field says so.
 #[derive(Default)]
@@ -24,7 +23,7 @@ struct Facts {
 
 impl DutyFacts for Facts {
     type Role = String;
-    type Error = Infallible;
+    type Error = !;
 
     fn is_revoked(&self, _: SiteId) -> Read<bool> {
         Ok(self.is_revoked)

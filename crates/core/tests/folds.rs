@@ -8,7 +8,6 @@ use crate::strategies;
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::convert::Infallible;
 
 use crate::strategies::cases;
 use crate::world::{Chance, World, folds};
@@ -68,17 +67,17 @@ struct Maintained<'a> {
 const KEY: &[u8] = b"k";
 
 impl Lookup for Maintained<'_> {
-    type Error = Infallible;
+    type Error = !;
 
-    fn events(&mut self, id: &Uuid) -> Result<Vec<ReadEvent>, Infallible> {
+    fn events(&mut self, id: &Uuid) -> Result<Vec<ReadEvent>, !> {
         Ok(self.dots(id).to_vec())
     }
 
-    fn is_reverted(&mut self, id: &Uuid) -> Result<bool, Infallible> {
+    fn is_reverted(&mut self, id: &Uuid) -> Result<bool, !> {
         Ok(!self.lives(id))
     }
 
-    fn is_repeated(&mut self, id: &Uuid) -> Result<bool, Infallible> {
+    fn is_repeated(&mut self, id: &Uuid) -> Result<bool, !> {
         Ok(self.fault != Some(Fault::SameIdCountedTwice) && self.dots(id).len() > 1)
     }
 }
@@ -173,7 +172,7 @@ impl<'a> Maintained<'a> {
                 }
                 _ => {}
             }
-            Ok::<_, Infallible>(all)
+            Ok::<_, !>(all)
         });
         assert_eq!(folded.left_out, []);
         refolds.into_iter().for_each(|reason| *self.refolds.entry(reason).or_default() += 1);

@@ -3,7 +3,6 @@
 use crate::strategies;
 
 use std::collections::BTreeSet;
-use std::convert::Infallible;
 
 use crate::world::{Chance, World};
 use gundb_core::fold::*;
@@ -93,13 +92,13 @@ fn random_events(view: &View, world: &World, chance: &mut Chance) -> Vec<(ReadEv
 struct Stored(Vec<ReadEvent>);
 
 impl Lookup for Stored {
-    type Error = Infallible;
+    type Error = !;
 
-    fn events(&mut self, id: &Uuid) -> Result<Vec<ReadEvent>, Infallible> {
+    fn events(&mut self, id: &Uuid) -> Result<Vec<ReadEvent>, !> {
         Ok(self.0.iter().filter(|event| event.id == *id).cloned().collect())
     }
 
-    fn is_reverted(&mut self, id: &Uuid) -> Result<bool, Infallible> {
+    fn is_reverted(&mut self, id: &Uuid) -> Result<bool, !> {
         is_reverted(id, |revert| Ok(self.0.iter().any(|event| event.id == *revert)))
     }
 }
@@ -145,7 +144,7 @@ fn view_with_begin_shows_the_row_of_the_table_after_each_batch() {
                 let all = stored.standing(&key);
                 let rebuilt = folder.fold(all.clone());
                 if let Update::Merge(new) = update {
-                    let Ok(merged) = folder.merge(state, new, |_, _| Ok::<_, Infallible>(all.clone()));
+                    let Ok(merged) = folder.merge(state, new, |_, _| Ok::<_, !>(all.clone()));
                     assert_eq!(merged, rebuilt, "seed {seed}");
                 }
                 assert_eq!(rebuilt.values, specified(&shape, &all, &world.contexts), "seed {seed}");

@@ -7,7 +7,6 @@
 use crate::strategies;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::convert::Infallible;
 
 use crate::strategies::cases;
 use crate::world::Chance;
@@ -33,9 +32,9 @@ enum Refusal {
 impl Reduce for Hasher {
     type Event = u64;
     type Refusal = Refusal;
-    type Failure = Infallible;
+    type Failure = !;
 
-    fn reduce(&mut self, state: &str, event: &u64) -> Result<Result<String, Refusal>, Infallible> {
+    fn reduce(&mut self, state: &str, event: &u64) -> Result<Result<String, Refusal>, !> {
         self.calls += 1;
         if event.is_multiple_of(17) {
             return Ok(Err(Refusal::Bad));
@@ -275,9 +274,9 @@ fn few_states_are_kept_of_a_long_history_and_fewer_of_large_ones() {
     struct Long(usize);
     impl Reduce for Long {
         type Event = u64;
-        type Refusal = Infallible;
-        type Failure = Infallible;
-        fn reduce(&mut self, _: &str, _: &u64) -> Result<Result<String, Infallible>, Infallible> {
+        type Refusal = !;
+        type Failure = !;
+        fn reduce(&mut self, _: &str, _: &u64) -> Result<Result<String, !>, !> {
             Ok(Ok("x".repeat(self.0)))
         }
     }

@@ -1,7 +1,6 @@
 //! The timers and the order of steps, with a host that only answers.
 
 use std::collections::VecDeque;
-use std::convert::Infallible;
 use std::time::Duration;
 
 use gundb_core::forget::UpkeepInput;
@@ -36,17 +35,17 @@ struct Scripted {
 }
 
 impl Host for Scripted {
-    type Error = Infallible;
+    type Error = !;
 
     fn uptime(&self) -> Duration {
         self.now
     }
 
-    fn log(&mut self, _: &str) -> Result<(), Infallible> {
+    fn log(&mut self, _: &str) -> Result<(), !> {
         Ok(())
     }
 
-    fn run(&mut self, step: &Step) -> Result<Option<Outcome>, Infallible> {
+    fn run(&mut self, step: &Step) -> Result<Option<Outcome>, !> {
         let text = if matches!(step, Step::EndRun { .. }) { "end the run".to_owned() } else { step.to_string() };
         self.now += self.step_takes;
         self.ran.push(text.clone());
@@ -75,7 +74,7 @@ impl Host for Scripted {
         }))
     }
 
-    fn cut(&mut self, _: &[String]) -> Result<Duration, Infallible> {
+    fn cut(&mut self, _: &[String]) -> Result<Duration, !> {
         Ok(Duration::MAX)
     }
 }

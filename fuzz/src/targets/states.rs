@@ -1,7 +1,5 @@
 //! States that views keep for a key: of its row, of its reducer, and the key's values. Every decoded state can be used.
 
-use std::convert::Infallible;
-
 use gundb_core::fold::{Contexts, Effect, EventPosition, FoldEvent, Outcome, Placed, Reduce, Reduction, RowState};
 use gundb_core::view::{decode_key, encode_key};
 use gundb_core::{DecodeProblem, Hlc, Lane, SiteId, StreamId};
@@ -12,10 +10,10 @@ struct Last;
 
 impl Reduce for Last {
     type Event = u64;
-    type Refusal = Infallible;
-    type Failure = Infallible;
+    type Refusal = !;
+    type Failure = !;
 
-    fn reduce(&mut self, _: &str, event: &u64) -> Result<Result<String, Infallible>, Infallible> {
+    fn reduce(&mut self, _: &str, event: &u64) -> Result<Result<String, !>, !> {
         Ok(Ok(event.to_string()))
     }
 }

@@ -74,7 +74,6 @@ async fn edge_node_dials_postgresql_and_forwards_events_of_another_node() {
 async fn postgresql_answers_by_grpc_through_a_proxy() {
     use gundb_node::peers::session_proxy::SessionProxy;
     use gundb_transport::grpc::{ServerSettings, serve};
-    use std::convert::Infallible;
     let cluster = Cluster::start(&Postgres::fifteen(), &[]);
     let paris = cluster.database("paris").await;
     paris.run("SELECT gundb.set_site_name('paris'), gundb.create_stream('moves')").await;
@@ -93,8 +92,7 @@ async fn postgresql_answers_by_grpc_through_a_proxy() {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a listener");
     let port = listener.local_addr().expect("its address").port();
     let (stops, stopped) = tokio::sync::watch::channel(false);
-    let served =
-        tokio::spawn(serve::<_, Infallible>(listener, ServerSettings::default(), Arc::new(proxy), None, stopped));
+    let served = tokio::spawn(serve::<_, !>(listener, ServerSettings::default(), Arc::new(proxy), None, stopped));
 
     let dials = |token: &Path| {
         format!("[[peer]]\nname = \"paris\"\nurl = \"grpc://127.0.0.1:{port}?tokenfile={}\"\n", token.display())

@@ -17,7 +17,6 @@ use gundb_node::{Edge, Options};
 use gundb_replication::SharedStore;
 use gundb_transport::grpc::{ServerSettings, serve};
 use gundb_transport::postgres::Target;
-use std::convert::Infallible;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -253,7 +252,7 @@ async fn weather_data_of_four_edge_nodes_converges_over_any_route() {
     let target = Target::parse(&url(cluster.home(), "gateway", "shore")).expect("a URL");
     let proxy = SessionProxy::new(target, &grants, tokio::runtime::Handle::current()).expect("a proxy");
     let (stops, stopped) = tokio::sync::watch::channel(false);
-    let gateway = serve::<_, Infallible>(listener, ServerSettings::default(), Arc::new(proxy), None, stopped);
+    let gateway = serve::<_, !>(listener, ServerSettings::default(), Arc::new(proxy), None, stopped);
     let gateway = tokio::spawn(gateway);
 
     for node in NODES {

@@ -1,7 +1,6 @@
 //! The cost of a large fleet. The simulator tests what acknowledgements say.
 
 use std::cell::Cell;
-use std::convert::Infallible;
 
 use uuid::Uuid;
 
@@ -21,19 +20,19 @@ struct Fleet {
 }
 
 impl Log for Fleet {
-    type Error = Infallible;
+    type Error = !;
 
     fn site(&self) -> SiteId {
         HUB
     }
 
-    fn clock(&self) -> Result<Clock, Infallible> {
+    fn clock(&self) -> Result<Clock, !> {
         let (stream, lane) = (StreamId::of_name("sales"), |run| Lane::new(Run::new(run).unwrap(), 0));
         let sites = (1..=100).map(|number| SiteId(Uuid::from_u128(number)));
         Ok(sites.flat_map(|site| (1..=100).map(move |run| Dot { site, stream, lane: lane(run), seq: 1 })).collect())
     }
 
-    fn event(&self, &dot: &Dot) -> Result<Option<Event>, Infallible> {
+    fn event(&self, &dot: &Dot) -> Result<Option<Event>, !> {
         self.lookups.set(self.lookups.get() + 1);
         let age_ms = if dot.site == HUB { 0 } else { (self.age_ms)(dot.site.0.as_u64_pair().1) };
         let (hlc, chain) = (Hlc::new(NOW_MS - age_ms, 0).unwrap(), Chain::genesis(dot.site, dot.stream, dot.lane));
@@ -41,31 +40,31 @@ impl Log for Fleet {
         Ok(Some(Event { dot, hlc, xact: hlc, epoch: 0, id, kind, key, data, meta, salt, chain }))
     }
 
-    fn epoch_clock(&self, _: &Epoch) -> Result<Option<Clock>, Infallible> {
+    fn epoch_clock(&self, _: &Epoch) -> Result<Option<Clock>, !> {
         Ok(None)
     }
 
-    fn events_of_ids(&self, _: StreamId, _: &BTreeSet<Uuid>) -> Result<Vec<Event>, Infallible> {
+    fn events_of_ids(&self, _: StreamId, _: &BTreeSet<Uuid>) -> Result<Vec<Event>, !> {
         Ok(Vec::new())
     }
 
-    fn events_of_key(&self, _: StreamId, _: &str, _: usize) -> Result<Vec<Event>, Infallible> {
+    fn events_of_key(&self, _: StreamId, _: &str, _: usize) -> Result<Vec<Event>, !> {
         Ok(Vec::new())
     }
 
-    fn records(&self) -> Result<Vec<Record>, Infallible> {
+    fn records(&self) -> Result<Vec<Record>, !> {
         Ok(Vec::new())
     }
 
-    fn records_of(&self, _: StreamId, _: &BTreeSet<Uuid>) -> Result<Vec<Record>, Infallible> {
+    fn records_of(&self, _: StreamId, _: &BTreeSet<Uuid>) -> Result<Vec<Record>, !> {
         Ok(Vec::new())
     }
 
-    fn names(&self, _: StreamId, _: &BTreeSet<Uuid>) -> Result<Vec<(Uuid, Uuid)>, Infallible> {
+    fn names(&self, _: StreamId, _: &BTreeSet<Uuid>) -> Result<Vec<(Uuid, Uuid)>, !> {
         Ok(Vec::new())
     }
 
-    fn originals(&self, _: &[Dot]) -> Result<Vec<Event>, Infallible> {
+    fn originals(&self, _: &[Dot]) -> Result<Vec<Event>, !> {
         Ok(Vec::new())
     }
 }

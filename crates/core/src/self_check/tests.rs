@@ -1,5 +1,3 @@
-use std::convert::Infallible;
-
 use uuid::Uuid;
 
 use super::*;
@@ -34,7 +32,7 @@ impl Table<'_> {
         for (seq, value) in (1..).zip(self.values) {
             let event = EventMark { chain: Chain([seq as u8; 16]), is_shortened: self.is_shortened };
             let of_row = || Contribution::of(vec![event], Some(&[Some((*value).to_owned())]));
-            tally.add(1, |clock| Ok::<_, Infallible>(clock.covers(&dot(seq)).then(of_row))).unwrap();
+            tally.add(1, |clock| Ok::<_, !>(clock.covers(&dot(seq)).then(of_row))).unwrap();
         }
         tally.finish(NOW)
     }

@@ -3,7 +3,6 @@
 //! Invariant: an event that cannot be folded is left out, and affects no other.
 
 use std::collections::BTreeSet;
-use std::convert::Infallible;
 
 use uuid::Uuid;
 
@@ -69,7 +68,7 @@ impl<C: Causality> Folder<'_, C> {
         events.retain(|event| !kept.has_settled(event));
         events.sort_by_key(|event| event.mark);
         // Only causal views ask for their events again.
-        let Ok(folded) = self.merge(kept.state, events, |_, _| Ok::<_, Infallible>(Vec::new()));
+        let Ok(folded) = self.merge(kept.state, events, |_, _| Ok::<_, !>(Vec::new()));
         folded
     }
 

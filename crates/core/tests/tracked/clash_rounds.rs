@@ -1,7 +1,5 @@
 //! The row of a clash that gives way, and its concession.
 
-use std::convert::Infallible;
-
 use gundb_core::Json;
 use gundb_core::tracked::clash_round::{Claimant, ClashingTable, FreeNumber, Offer, Pair, Trial, settle};
 use gundb_core::tracked::renumbering::{IndexedInteger, NumberedIndex};
@@ -37,24 +35,24 @@ const NUMBERED: Table =
 
 impl ClashingTable for Table {
     type History = ();
-    type Error = Infallible;
+    type Error = !;
 
-    fn offer(&mut self, _: &Pair) -> Result<Offer, Infallible> {
+    fn offer(&mut self, _: &Pair) -> Result<Offer, !> {
         Ok(self.offer)
     }
     fn take_offer(&mut self, _: &Pair) {
         let Offer::Number(free) = &mut self.offer else { panic!("no number was offered") };
         free.value += 1;
     }
-    fn settlements(&self, _: &Pair, free: Option<FreeNumber>) -> Result<((), Vec<Settlement>), Infallible> {
+    fn settlements(&self, _: &Pair, free: Option<FreeNumber>) -> Result<((), Vec<Settlement>), !> {
         let replace = free.map(|free| number(free.value));
         let settlement = |concession| Settlement { id: Uuid::nil(), of: Uuid::nil(), concession };
         Ok(((), replace.into_iter().chain([Concession::Remove]).map(settlement).collect()))
     }
-    fn try_out(&self, _: &str, _: &(), _: &str, _: &Json) -> Result<Trial, Infallible> {
+    fn try_out(&self, _: &str, _: &(), _: &str, _: &Json) -> Result<Trial, !> {
         Ok(self.trial)
     }
-    fn are_twins(&self, _: &Pair) -> Result<bool, Infallible> {
+    fn are_twins(&self, _: &Pair) -> Result<bool, !> {
         Ok(self.has_twins)
     }
 }
@@ -110,7 +108,7 @@ fn integer_that_may_refer_to_something_is_no_running_number() {
         let integer = |(at, &name)| IndexedInteger { name, at, ..IndexedInteger::default() };
         let integers = names.iter().enumerate().map(integer).collect();
         let index = NumberedIndex { table: "line", first_step: None, width: 2, integers };
-        index.running_number(|_| Ok::<_, Infallible>(has_no_gaps)).unwrap().map(|one| one.name)
+        index.running_number(|_| Ok::<_, !>(has_no_gaps)).unwrap().map(|one| one.name)
     };
     assert_eq!(running(&["position", "order_id"], false), Some("position"));
     assert_eq!(running(&["team_id", "user_id"], true), None);

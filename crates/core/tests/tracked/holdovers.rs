@@ -1,7 +1,6 @@
 //! The scope of an event that was written in a table's old stream, unknown to the hub that gave the table scopes.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 
 use gundb_core::fold::EventPosition;
 use gundb_core::tracked::holdover::{ChildFacts, Fate, Holdover, Reference, ScopedRows, child_fate};
@@ -16,7 +15,7 @@ use super::network::{Network, PARIS, TOKYO};
 const STREAM: StreamId = StreamId(Uuid::nil());
 const KEY: &str = "1";
 
-type Read<T> = Result<T, Infallible>;
+type Read<T> = Result<T, !>;
 
 /// The old stream of a table with one key. Paris is the hub.
 #[derive(Default)]
@@ -64,7 +63,7 @@ impl Table {
 impl OldStream for Table {
     type Scope = String;
     type Causality = Network;
-    type Error = Infallible;
+    type Error = !;
 
     fn id(&self) -> StreamId {
         STREAM
@@ -205,7 +204,7 @@ struct Child {
 
 impl ChildFacts for Child {
     type Scope = &'static str;
-    type Error = Infallible;
+    type Error = !;
 
     fn reference(&self) -> Read<Reference> {
         Ok(Reference::Key(KEY.to_owned()))

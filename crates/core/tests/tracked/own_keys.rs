@@ -1,7 +1,5 @@
 //! The keys that each site may draw from a shared sequence.
 
-use std::convert::Infallible;
-
 use gundb_core::SiteId;
 use gundb_core::tracked::key_blocks::{Block, Entry, Ledger, STOPPED};
 use gundb_core::tracked::key_entries::{StoredEntry, ledger_of_entries};
@@ -12,7 +10,7 @@ use super::network::{PARIS, TOKYO, site_id};
 
 const ALL: Block = Block { first: 1, last: i32::MAX as i64 };
 
-type Done<T = ()> = Result<T, Infallible>;
+type Done<T = ()> = Result<T, !>;
 
 /// A sequence of the type integer, with the ledger that its site holds.
 struct Sequence {
@@ -37,7 +35,7 @@ impl Sequence {
 }
 
 impl SharedSequence for Sequence {
-    type Error = Infallible;
+    type Error = !;
 
     fn ledger(&self) -> &Ledger {
         &self.ledger

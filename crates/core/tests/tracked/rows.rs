@@ -124,7 +124,7 @@ fn row_and_each_state_follow_the_specification() {
             let past: Vec<_> = network.events.iter().filter(|event| event.mark <= change.mark).cloned().collect();
             assert_eq!(row.map(values), specification::row(&past), "seed {seed}, state {states}");
             states += 1;
-            Ok::<_, std::convert::Infallible>(())
+            Ok::<_, !>(())
         });
         assert_eq!(states, history.changes().len(), "seed {seed}");
     }

@@ -13,7 +13,6 @@ use gundb_core::bundle::WireLimits;
 use gundb_transport::fault::Fault;
 use gundb_transport::grpc::serve;
 use gundb_transport::postgres::Target;
-use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
@@ -160,7 +159,7 @@ fn listen(
     let address = listener.local_addr().map_err(system("an address"))?;
     let proxy = Arc::new(SessionProxy::new(target, config, network.handle().clone())?);
     let settings = server_settings(listen, config, limits);
-    let task = network.spawn(serve::<_, Infallible>(listener, settings, Arc::clone(&proxy), None, stopped));
+    let task = network.spawn(serve::<_, !>(listener, settings, Arc::clone(&proxy), None, stopped));
     Ok(Some(Listening { address, proxy, task }))
 }
 

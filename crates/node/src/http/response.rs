@@ -1,6 +1,5 @@
 //! Responses: JSON, server-sent events, and errors.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use axum::http::header::{CONTENT_TYPE, WWW_AUTHENTICATE};
@@ -94,7 +93,7 @@ pub async fn server_sent(messages: Result<Messages<Event>, Refusal>, keep_alive:
         };
         Some((event, messages))
     });
-    let events = Sse::new(stream::iter(first).chain(rest).map(Ok::<_, Infallible>));
+    let events = Sse::new(stream::iter(first).chain(rest).map(Ok::<_, !>));
     // nginx would collect the messages until its buffer is full.
     Ok(([("x-accel-buffering", "no")], events).into_response())
 }

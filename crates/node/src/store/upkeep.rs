@@ -5,7 +5,6 @@
 //! Invariants: each commit of this work waits for the disk. Each failure is [noted](super::failures).
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::io::Write;
 use std::time::{Duration, Instant};
 
@@ -69,7 +68,7 @@ impl Thread {
         &mut self,
         timers: &mut Timers,
         has_news: bool,
-        run: impl FnOnce(&mut Upkeep, &mut Pass<'_>) -> Result<(), Infallible>,
+        run: impl FnOnce(&mut Upkeep, &mut Pass<'_>) -> Result<(), !>,
     ) {
         let begun = Instant::now();
         let mut pass = Pass { thread: self, started: timers.started, results: BTreeMap::new() };
@@ -162,13 +161,13 @@ impl Pass<'_> {
 }
 
 impl Host for Pass<'_> {
-    type Error = Infallible;
+    type Error = !;
 
     fn uptime(&self) -> Duration {
         self.started.elapsed()
     }
 
-    fn run(&mut self, step: &Step) -> Result<Option<Outcome>, Infallible> {
+    fn run(&mut self, step: &Step) -> Result<Option<Outcome>, !> {
         // A round of deleting is about one stream, so its success says nothing of the others.
         let duty = if step.duty() == Duty::Deletion { step.to_string() } else { format!("{:?}", step.duty()) };
         let owned = step.clone();
@@ -181,14 +180,14 @@ impl Host for Pass<'_> {
         Ok(outcome)
     }
 
-    fn log(&mut self, line: &str) -> Result<(), Infallible> {
+    fn log(&mut self, line: &str) -> Result<(), !> {
         // The writer thread must outlive a closed standard error.
         let _ = writeln!(std::io::stderr(), "gundb: {line}");
         Ok(())
     }
 
     /// An edge node has no rows of tracked tables. Its views follow cuts with their windows.
-    fn cut(&mut self, _: &[String]) -> Result<Duration, Infallible> {
+    fn cut(&mut self, _: &[String]) -> Result<Duration, !> {
         Ok(Duration::MAX)
     }
 }

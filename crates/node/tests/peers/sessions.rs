@@ -8,7 +8,6 @@ use gundb_node::peers::daemon::Daemon;
 use gundb_node::peers::state::{PeerState, Phase};
 use gundb_replication::Store;
 use gundb_transport::grpc::{Credentials, Refusal};
-use std::convert::Infallible;
 use std::fs;
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
@@ -34,7 +33,7 @@ impl Node {
         let store = MemoryStore::named(name, &["moves", "settings", "secrets"]);
         let mut daemon = Daemon::new(store.clone(), WireLimits::default()).unwrap();
         daemon.apply(configured(configuration)).unwrap();
-        daemon.listen::<Infallible>(None).unwrap();
+        daemon.listen::<!>(None).unwrap();
         Node { store, daemon }
     }
 
@@ -347,7 +346,7 @@ fn peer_is_paused_after_five_protocol_violations() {
     let port = listener.local_addr().unwrap().port();
     let (_stop, stopped) = watch::channel(false);
     let site = Arc::new(Rubbish(watch::Sender::new(0)));
-    runtime.spawn(serve::<_, Infallible>(listener, ServerSettings::default(), site, None, stopped));
+    runtime.spawn(serve::<_, !>(listener, ServerSettings::default(), site, None, stopped));
     let edge = Node::start("edge", &format!("[[peer]]\nname = \"hub\"\nurl = \"grpc://127.0.0.1:{port}\"\n"));
     edge.until("it is left alone", "hub", |state| state.phase == Phase::Paused);
     assert!(

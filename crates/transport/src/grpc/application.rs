@@ -149,7 +149,7 @@ pub trait Application: Send + Sync + 'static {
 }
 
 /// The type of an absent application.
-impl Application for std::convert::Infallible {
+impl Application for ! {
     type Caller = ();
 
     fn admit(&self, _: &Credentials) -> Result<(), Refusal> {

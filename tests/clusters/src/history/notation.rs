@@ -50,7 +50,7 @@ fn operation(text: &str) -> Operation {
     }
     let (key, value) = text.split_once('?').unwrap_or_else(|| panic!("{text} neither writes nor reads"));
     let key = key.to_owned();
-    match value.strip_prefix('[').and_then(|list| list.strip_suffix(']')) {
+    match value.strip_circumfix('[', ']') {
         Some(list) => Operation::List { key, values: list.split_whitespace().map(number).collect() },
         None => Operation::Read { key, value: (value != "-").then(|| number(value)) },
     }

@@ -88,10 +88,10 @@ pub(super) fn cast(operand: Typed, data_type: &DataType) -> Result<Typed> {
 
 /// Reads the elements of a literal such as `'{a, b}'`.
 pub(super) fn array(literal: &Typed) -> Result<Vec<Typed>> {
-    let inner = literal.literal().and_then(|text| text.trim().strip_prefix('{')?.strip_suffix('}'));
+    let inner = literal.literal().and_then(|text| text.trim().strip_circumfix('{', '}'));
     let element = |text: &str| {
         let text = text.trim_ascii();
-        let quoted = text.strip_prefix('"').and_then(|text| text.strip_suffix('"'));
+        let quoted = text.strip_circumfix('"', '"');
         let text = quoted.or(Some(text).filter(|text| !text.is_empty() && !text.eq_ignore_ascii_case("null")))?;
         (!text.contains(['"', '\\', '{', '}'])).then(|| Typed { kind: Type::Unknown, ..Typed::text(text, literal.at) })
     };

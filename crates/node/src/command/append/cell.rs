@@ -111,7 +111,7 @@ impl Numbers {
         if is_sheet_error(text) {
             return Err(Doubt::Error);
         }
-        let in_brackets = text.strip_prefix('(').and_then(|rest| rest.strip_suffix(')'));
+        let in_brackets = text.strip_circumfix('(', ')');
         let negative = in_brackets.or_else(|| text.strip_suffix('-')).map(str::trim);
         if let Some(negative) = negative.filter(|rest| rest.starts_with(|first: char| first.is_ascii_digit())) {
             let number = self.number(negative)?;

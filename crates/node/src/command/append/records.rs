@@ -41,7 +41,7 @@ impl Record {
 
     /// Returns `007` for the formula `="007"`, which exports write to keep spreadsheets from showing a number.
     pub fn formula(&self, at: usize) -> Option<&str> {
-        let text = self.written(at).strip_prefix("=\"")?.strip_suffix('"')?;
+        let text = self.written(at).strip_circumfix("=\"", '"')?;
         (!text.contains('"')).then_some(text)
     }
 

@@ -101,7 +101,7 @@ fn refuse_other_formats(sample: &[u8]) -> Result<()> {
 /// Returns the separator from a first line like `sep=;`, which is meant for spreadsheets.
 fn directive(sample: &[u8]) -> Option<u8> {
     let line = sample.split(|byte| matches!(byte, b'\n' | b'\r')).next()?;
-    let line = line.strip_prefix(b"\"").and_then(|line| line.strip_suffix(b"\"")).unwrap_or(line);
+    let line = line.strip_circumfix(b"\"", b"\"").unwrap_or(line);
     match line.get(..4).is_some_and(|start| start.eq_ignore_ascii_case(b"sep=")) {
         true => line.get(4).copied().filter(|separator| line.len() == 5 && separator.is_ascii()),
         false => None,

@@ -22,7 +22,6 @@ use gundb_transport::postgres::local_database::PeerStatusUpdate;
 use gundb_transport::session::{Call, Function, PeerMessage, Session, converse};
 use gundb_transport::supervisor::{ANSWER_MAX, Probation, Settle};
 use gundb_trust::Channel;
-use std::convert::Infallible;
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -282,8 +281,7 @@ fn next_call(bridge: &mut Bridge, confirmation: &mut Confirmation, lost: Option<
         None => {
             let lost = lost?;
             let delivered = || bridge.delivered().restrict_to_streams(|stream| stream != system_stream());
-            let Ok(question) =
-                confirmation.question(Instant::now(), || Ok::<_, Infallible>([delivered(), lost.clone()]));
+            let Ok(question) = confirmation.question(Instant::now(), || Ok::<_, !>([delivered(), lost.clone()]));
             (End::There, Function::Compare, Some(encode_question(&question?)))
         }
     };
