@@ -1,7 +1,7 @@
 //! JSON Schema in gundb: refused schemas, messages, and limits of cost. Run these tests when `schema.rs` or the version
 //! of the library changes.
 
-use gundb_core::schema::Stop;
+use gundb_core::schema::{STEPS_MAX, Stop};
 use gundb_core::*;
 use serde_json::{Value, json};
 
@@ -194,10 +194,18 @@ fn definitions_that_refer_to_the_next_one_twice_are_checked_in_bounded_time() {
     }
     definitions.insert("60".to_owned(), json!({"type": "object"}));
     let schema = json!({"$defs": definitions, "$ref": "#/$defs/0"});
-    assert_eq!(
-        Schema::compile(&schema.to_string()).unwrap().validate(&json!({})),
-        Err(CheckError::GivenUp(Stop::TooManySteps))
-    );
+    let schema = Schema::compile(&schema.to_string()).unwrap();
+    assert_eq!(schema.validate(&json!({})), Ok(()));
+    violated(schema.validate(&json!(1)).unwrap_err());
+}
+
+#[test]
+fn check_is_given_up_at_the_limit_of_references() {
+    let schema = json!({"items": {"$ref": "#/$defs/a"}, "$defs": {"a": {"type": "null"}}});
+    let schema = Schema::compile(&schema.to_string()).unwrap();
+    let check = |count: u32| schema.validate(&Value::Array(vec![Value::Null; count as usize]));
+    assert_eq!(check(STEPS_MAX), Ok(()));
+    assert_eq!(check(STEPS_MAX + 1), Err(CheckError::GivenUp(Stop::TooManySteps)));
 }
 
 #[test]

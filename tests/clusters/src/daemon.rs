@@ -27,9 +27,9 @@ pub fn program() -> &'static Path {
             assert!(built.success(), "gundb cannot be built");
         }
         let test = std::env::current_exe().expect("this program's path");
-        let program = test.parent().and_then(Path::parent).expect("the target directory").join("gundb");
-        assert!(program.exists(), "{} is not there", program.display());
-        program
+        // Cargo does not promise how deep in the profile's directory it keeps a test.
+        let program = test.ancestors().map(|directory| directory.join("gundb")).find(|program| program.is_file());
+        program.unwrap_or_else(|| panic!("there is no gundb in a directory above {}", test.display()))
     })
 }
 
