@@ -225,8 +225,9 @@ impl Versions {
             let is_recent = |id: pg_sys::TransactionId| id.into_inner().wrapping_sub(oldest) as i32 >= 0;
             let buffer = pg_sys::ReadBuffer(self.relation(partition), block);
             pg_sys::LockBuffer(buffer, SHARE);
-            let page = pg_sys::BufferGetPage!(buffer).get();
+            let page = pg_sys::BufferGetPage!(buffer);
             let count = pg_sys::PageGetMaxOffsetNumber!(page).get_as::<u16>();
+            let page = page.get();
             let items = (*page.cast::<pg_sys::PageHeaderData>()).pd_linp.as_slice(count.into());
             let is_changed = |item: &pg_sys::ItemIdData| {
                 let header = &*page.add(item.lp_off() as usize).cast::<pg_sys::HeapTupleHeaderData>();
