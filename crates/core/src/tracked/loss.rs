@@ -73,8 +73,11 @@ impl Doubt {
 
 /// Returns false if a column is named like a reference.
 pub fn is_named_like_amount(column: &str) -> bool {
-    let lower = column.to_lowercase();
-    !is_named_like_reference(column) || ["paid", "bid", "fluid", "liquid", "acid"].iter().any(|it| lower.ends_with(it))
+    const ENDINGS: [&str; 7] = ["paid", "bid", "fluid", "liquid", "acid", "solid", "lipid"];
+    // In a folded name such as areaid or mgrid, these letters are no word.
+    const LAST_WORDS: [&str; 6] = ["_aid", "_grid", "_hybrid", "_invalid", "_valid", "_void"];
+    let name = snake_case(column);
+    !is_named_like_reference(column) || ENDINGS.iter().chain(&LAST_WORDS).any(|it| name.ends_with(it))
 }
 
 /// Returns true if a write gives a column a number that is a time.

@@ -93,6 +93,17 @@ fn references_are_known_by_their_names() {
 }
 
 #[test]
+fn amounts_may_end_in_id() {
+    use gundb_core::tracked::is_named_like_amount;
+    for name in ["financial_aid", "kwhFromGrid", "votes_invalid", "amountpaid", "Amount_Paid", "total"] {
+        assert!(is_named_like_amount(name), "{name}");
+    }
+    for name in ["aid", "areaid", "mgrid", "aid_id", "jobId", "owner_uid"] {
+        assert!(!is_named_like_amount(name), "{name}");
+    }
+}
+
+#[test]
 fn change_is_undone_with_its_tied_columns_also_after_a_revert() {
     let mut network = Network::default();
     network.write(PARIS, INSERTED, json!({"code": "a", "kind": 1, "note": 1}));
