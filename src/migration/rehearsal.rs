@@ -15,6 +15,7 @@ use crate::pg::{boundary, parser, partition};
 use crate::state::step::{ChangedRow, Draft, Part, Runner, ShapedTable};
 use crate::state::transaction;
 use crate::tracking::capture::trigger::write_all;
+use crate::tracking::declare::schema::rules::Rules;
 use crate::tracking::table;
 use pgrx::pg_sys::Oid;
 use std::collections::{BTreeSet, HashSet};
@@ -40,6 +41,7 @@ struct Writes {
 /// each statement.
 pub fn run(part: &mut Part, lines: &[usize]) -> Result<()> {
     let old = HashSet::<Oid>::from_iter(catalog::shaped_tables()?.iter().map(|table| table.oid));
+    let were_tracked = catalog::tracked_tables()?;
     let (mut writes, mut writing, mut lines) = (Writes::default(), Vec::new(), lines.iter());
     let begun = run::next_stamp()?;
     transaction::watch_changes();
@@ -63,6 +65,10 @@ pub fn run(part: &mut Part, lines: &[usize]) -> Result<()> {
     }
     new.iter().try_for_each(|table| writes.refuse_filled(table))?;
     let mut tracked = catalog::tracked_tables()?;
+    let still_tracked = HashSet::<Oid>::from_iter(tracked.iter().map(|(table, _)| *table));
+    for (table, _) in were_tracked.iter().filter(|(table, _)| !still_tracked.contains(table)) {
+        warn_of_untracked(*table)?;
+    }
     tracked.retain(|(table, _)| writes.everywhere.contains(table) || writes.once.contains(table));
     part.written = Some(tracked.iter().map(|(_, stream)| stream.clone()).collect());
     let from_scopes =
@@ -114,6 +120,19 @@ fn warn_of_sources(statement: &str) -> Result<()> {
         boundary::warning_with_hint(
             "followers will not compute these values again from the rows that they have yet to send",
             "Instead of IS NULL, compare the column with the wanted value, by IS DISTINCT FROM.",
+        )?;
+    }
+    Ok(())
+}
+
+/// Warns of a table that a script has untracked. After each step, a follower tracks all of a shared schema.
+fn warn_of_untracked(table: Oid) -> Result<()> {
+    let Some(found) = catalog::schema_table(table)? else { return Ok(()) };
+    let rules = Rules::read(&found.schema)?;
+    if rules.is_whole() && !rules.skips(&found.name) && status::has_followers(run::site()?)? {
+        boundary::warning_with_hint(
+            format!("followers will track table {} again after this step", catalog::quoted_table(table)?),
+            "To stop sharing it, track it again. Then send a script that also names it in skip of gundb.track_schema().",
         )?;
     }
     Ok(())

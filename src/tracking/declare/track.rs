@@ -12,6 +12,7 @@ use crate::site::tables::follow_cut;
 use crate::sql_function;
 use crate::state::appending::is_appending;
 use crate::state::replica_mode::is_replicated_write;
+use crate::state::step::{self, Runner};
 use crate::state::{drop_permission, stream, transaction};
 use crate::tracking::capture::all_rows::with_relation;
 use crate::tracking::capture::running_statements::{are_written, refuse_unfinished};
@@ -464,7 +465,11 @@ sql_function! {
     /// `untrack_table(table)`
     fn gundb_untrack_table(call) {
         let table = Oid::from(call.required(call.arg(0), "table")?.value() as u32);
-        let Some(tracked) = table::find(table)? else { return Err(table::not_tracked(table)?.into()) };
+        let Some(tracked) = table::find(table)? else {
+            // A follower may have left the table out already.
+            let is_follower = matches!(step::running(), Some(Runner::Follower));
+            return if is_follower { Ok(call.void()) } else { Err(table::not_tracked(table)?.into()) };
+        };
         refuse_stranger(table)?;
         refuse_unfinished(table)?;
         // What this transaction has changed still belongs to the history.

@@ -27,7 +27,7 @@ const RUNS: &str = "SELECT coalesce(string_agg(step, ' '), '') FROM runs";
 const MIGRATOR: &str = "FROM pg_stat_activity WHERE backend_type = 'gundb migration'";
 
 pub struct Pair {
-    servers: [Cluster; 2],
+    pub servers: [Cluster; 2],
     pub hub: Session,
     pub north: Session,
 }

@@ -90,6 +90,30 @@ async fn later_rows_of_other_tables_neither_mislead_a_script_nor_stop_a_step() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn script_that_untracks_a_table_warns_unless_it_skips_it() {
+    let pair = recording().await;
+    let warnings = || pair.servers[0].log_count("followers will track table");
+    pair.migrate("CREATE TABLE tag (id int PRIMARY KEY)").await;
+    pair.until_north("1 done").await;
+    until(&pair.north, "SELECT relhastriggers FROM pg_class WHERE relname = 'tag'").await;
+    pair.migrate("SELECT gundb.untrack_table('tag'); SELECT gundb.track_table('tag')").await;
+    assert_eq!(warnings(), 0);
+    pair.until_north("2 done").await;
+    // North hears of the new patterns with the next step, and so has nothing to untrack in the last one.
+    pair.cut().await;
+    pair.migrate("SELECT gundb.untrack_table('tag')").await;
+    assert_eq!(warnings(), 1);
+    pair.hub.run("SELECT gundb.track_schema()").await;
+
+    pair.migrate("SELECT gundb.track_schema('public', skip => '{tag,runs}'); SELECT gundb.untrack_table('tag')").await;
+    assert_eq!(warnings(), 1);
+    pair.heal().await;
+    pair.until_north("4 done").await;
+    let triggers = "SELECT count(*) FROM pg_trigger WHERE tgrelid = 'tag'::regclass";
+    assert_eq!(pair.north.number(triggers).await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn no_write_can_come_between_a_script_and_its_report() {
     let pair = recording().await;
     pair.migrate("DELETE FROM product WHERE price = 0; INSERT INTO runs VALUES ('script')").await;
