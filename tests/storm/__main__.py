@@ -96,8 +96,8 @@ def parse_arguments(name: str, kind: Kind, words: Sequence[str]) -> tuple[argpar
     if others:
         parser.error(f"the kind {name} does not support {' '.join(others)}")
     given = {field.name: getattr(arguments, field.name) for field in fields(Options) if field.name in arguments}
-    merged = {key: frozenset().union(*value) for key, value in given.items() if isinstance(value, list)}
-    return arguments, Options(**given | merged)
+    given |= {key: frozenset().union(*value) for key, value in given.items() if isinstance(value, list)}
+    return arguments, Options(**given)
 
 
 def command_that_repeats(name: str, seed: int, options: Options) -> str:

@@ -44,7 +44,7 @@ def site() -> Iterator[Engine]:
 
 def differences(connection: Connection, metadata: Any, schemas: bool = True, **options: Any) -> list[tuple[str, str]]:
     context = MigrationContext.configure(connection, opts={"include_schemas": schemas, **options})
-    found = compare_metadata(context, metadata)
+    found: Any = compare_metadata(context, metadata)
     return sorted((kind, table.fullname) for kind, table in found if "table" in kind)
 
 
