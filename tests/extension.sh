@@ -61,6 +61,19 @@ esac
 target_dir=${GUNDB_TARGET_DIR:-$target_dir}
 built=$target_dir/${profile/dev/debug}/libgundb.so
 
+# Prints the path of a pg_config for pgrx. That refuses a server whose compiler flags it does not know, and conda-forge's
+# have one that only affects optimisation. A wrapper hides it.
+pg_config_for_pgrx() {
+    local path wrapper=$target_dir/pg_config text
+    path=$(realpath -s "$pg_config")
+    if [[ $("$path" --cflags) == *' -ftree-vectorize'* ]]; then
+        printf -v text '#!/usr/bin/env bash\nset -o pipefail\n%q "$@" | sed "s/ -ftree-vectorize//g"' "$path"
+        [[ -e $wrapper && $(<"$wrapper") == "$text" ]] || install -D -m 755 /dev/stdin "$wrapper" <<<"$text"
+        path=$(realpath -s "$wrapper")
+    fi
+    echo "$path"
+}
+
 # Builds in the tests' target directory. There cargo has one file for the library, and would build it anew whenever the
 # version of PostgreSQL changes. So each version keeps a copy, which is good until a source changes.
 build_with_tests() {
@@ -71,7 +84,7 @@ build_with_tests() {
     [[ ! -e $built || $(find "${sources[@]}" -newer "$built" -print -quit) ]] || return 0
     touch "$built.begun"
     # The example is there for the reason that the Makefile gives at PROGRAM.
-    PGRX_PG_CONFIG_PATH=$(realpath -s "$pg_config") cargo build --workspace --lib --example stamp_cost \
+    PGRX_PG_CONFIG_PATH=$(pg_config_for_pgrx) cargo build --workspace --lib --example stamp_cost \
         --no-default-features --features "gundb/pg$version,gundb-node/cli"
     cp target/debug/libgundb.so "$built"
     touch --reference "$built.begun" "$built"
@@ -88,7 +101,7 @@ build() {
         return
     fi
     [[ -e $built ]] || echo "Building gundb for PostgreSQL $version ($profile); README.md says how long the first time takes."
-    PGRX_PG_CONFIG_PATH=$(realpath -s "$pg_config") CARGO_TARGET_DIR=$target_dir \
+    PGRX_PG_CONFIG_PATH=$(pg_config_for_pgrx) CARGO_TARGET_DIR=$target_dir \
         cargo build -p gundb --profile "$profile" --no-default-features --features "gundb/pg$version" "${cargo_arguments[@]}"
 }
 
