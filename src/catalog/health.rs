@@ -5,6 +5,7 @@ use crate::catalog::query::Query;
 use crate::error::{Result, internal};
 use crate::pg::sequence;
 use crate::pg::spi::{Mode, Row, arg};
+use crate::settings;
 use gundb_core::SiteId;
 use gundb_core::health::{Check, Finding, Problem, Status};
 use gundb_core::health_facts::Facts;
@@ -13,15 +14,13 @@ use serde::de::DeserializeOwned;
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
-/// The lead in milliseconds from which the events of other sites wait.
-const AHEAD_MAX_MS: &str = "(SELECT setting::bigint * 1000 FROM pg_settings WHERE name = 'gundb.max_time_drift')";
-
 /// Returns the facts of a check that edge nodes have too. The clocks of the sites that are `gone` do not count.
 pub fn health_facts(check: Check, gone: &BTreeSet<SiteId>) -> Result<Facts> {
     let gone = Vec::from_iter(gone.iter().map(|site| site.0.to_string())).join(",");
+    let ahead_max_ms = settings::max_time_drift_ms();
     let query = match check {
         Check::Clock => &format!(
-            "SELECT json_build_object('ahead_ms', greatest(s.drift_ms, 0), 'ahead_max_ms', {AHEAD_MAX_MS})
+            "SELECT json_build_object('ahead_ms', greatest(s.drift_ms, 0), 'ahead_max_ms', {ahead_max_ms})
                FROM gundb.status() s"
         ),
         Check::Disk => {
@@ -34,7 +33,7 @@ pub fn health_facts(check: Check, gone: &BTreeSet<SiteId>) -> Result<Facts> {
                FROM gundb.stream s LEFT JOIN pg_class c ON c.oid = s.\"table\""
         }
         Check::Skew => &format!(
-            "SELECT json_build_object('skew_ms', max(abs(p.skew_ms)), 'ahead_max_ms', {AHEAD_MAX_MS},
+            "SELECT json_build_object('skew_ms', max(abs(p.skew_ms)), 'ahead_max_ms', {ahead_max_ms},
                                       'peer', (array_agg(coalesce(p.site_name, p.name)
                                                          ORDER BY abs(p.skew_ms) DESC NULLS LAST))[1])
                FROM gundb.peer_states() p WHERE (p.site = ANY ('{{{gone}}}')) IS NOT TRUE"

@@ -136,9 +136,10 @@ pub const PARKED: Monitored = Monitored {
     ),
 };
 
-/// Query for the entries `e` of one kind that concern a view or tracked table `c`, whose owner sees them whole.
+/// Query for the entries `e` of one kind that concern a view or tracked table, whose owner sees them whole. The owner is
+/// looked up for each entry: a join would read all of `pg_class` even if there is none.
 macro_rules! entries_of_relations {
-    ($kind:literal, $key:literal, $from:literal) => {
+    ($kind:literal, $key:literal, $relation:literal, $from:literal) => {
         concat!(
             "SELECT '",
             $kind,
@@ -148,7 +149,9 @@ macro_rules! entries_of_relations {
             reason_if!("may.read", "e.reason"),
             ", e.sqlstate, e.since, e.tries, NULL::uuid FROM ",
             $from,
-            ", pg_catalog.pg_has_role($1, c.relowner, 'USAGE') AS is_owner,
+            ", LATERAL (SELECT oid, relowner FROM pg_catalog.pg_class WHERE oid = ",
+            $relation,
+            " OFFSET 0) AS c, pg_catalog.pg_has_role($1, c.relowner, 'USAGE') AS is_owner,
                LATERAL (SELECT is_owner OR gundb.stream_of(e.dot)::text = ANY ($3)) AS may (read)
              WHERE $2 OR is_owner"
         )
@@ -157,11 +160,7 @@ macro_rules! entries_of_relations {
 
 const DELAYED_ROWS: Monitored = Monitored {
     tables: &["table_late"],
-    statement: entries_of_relations!(
-        "row",
-        "e.key",
-        "gundb.table_late e JOIN pg_catalog.pg_class c ON c.oid = e.relation"
-    ),
+    statement: entries_of_relations!("row", "e.key", "e.relation", "gundb.table_late e"),
 };
 
 const FAILED_ROWS: Monitored = Monitored {
@@ -169,8 +168,9 @@ const FAILED_ROWS: Monitored = Monitored {
     statement: "
         SELECT 'result'::text, d.relation, CASE WHEN may_read THEN nullif(f.shown, '') END, NULL::gundb.dot,
                'cannot compute a row' || CASE WHEN may_read THEN ': ' || f.reason ELSE '' END, '22000'::text, f.since, 0, NULL::uuid
-          FROM gundb.view_failure f JOIN gundb.view_definition d ON d.number = f.view
-          JOIN pg_catalog.pg_class c ON c.oid = d.relation, pg_catalog.pg_has_role($1, c.relowner, 'USAGE') AS is_owner,
+          FROM gundb.view_failure f JOIN gundb.view_definition d ON d.number = f.view,
+               LATERAL (SELECT relowner FROM pg_catalog.pg_class WHERE oid = d.relation OFFSET 0) AS c,
+               pg_catalog.pg_has_role($1, c.relowner, 'USAGE') AS is_owner,
                LATERAL (SELECT $3 IS NULL OR is_owner OR gundb.stream_id(d.stream)::text = ANY ($3)) AS m (may_read)
          WHERE $2 OR is_owner",
 };
@@ -223,8 +223,8 @@ const PENDING: [Monitored; 4] = [
         statement: entries_of_relations!(
             "event",
             "e.key",
-            "gundb.view_pending e JOIN gundb.view_definition d ON d.number = e.view
-               JOIN pg_catalog.pg_class c ON c.oid = d.relation"
+            "d.relation",
+            "gundb.view_pending e JOIN gundb.view_definition d ON d.number = e.view"
         ),
     },
     Monitored {
@@ -232,8 +232,8 @@ const PENDING: [Monitored; 4] = [
         statement: entries_of_relations!(
             "key",
             "nullif(e.shown, '')",
-            "gundb.view_late e JOIN gundb.view_definition d ON d.number = e.view
-               JOIN pg_catalog.pg_class c ON c.oid = d.relation"
+            "d.relation",
+            "gundb.view_late e JOIN gundb.view_definition d ON d.number = e.view"
         ),
     },
     Monitored {

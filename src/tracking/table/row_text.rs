@@ -197,7 +197,8 @@ impl<'a> Content<'a> {
         if !is_whole && groups.is_empty() {
             return Ok(None);
         }
-        let (mut printer, mut amounts) = (Printer::new(self.limit), Vec::new());
+        let mut printer = Printer::reusing(String::with_capacity(128), self.limit);
+        let mut amounts = Vec::new();
         // Columns are in the order of jsonb. The amounts come last, which is right unless a name sorts after theirs.
         let mut is_in_order = true;
         printer.begin_object().map_err(too_large)?;
@@ -206,7 +207,7 @@ impl<'a> Content<'a> {
         {
             // SAFETY: as above.
             if let Some(amount) = unsafe { self.amount(number, before, row)? } {
-                amounts.push(format!("{}: {amount}", Json::String(column.property.clone())));
+                amounts.push((&column.property, amount));
                 continue;
             }
             is_in_order = (column.property.len(), column.property.as_str()) < (ADD.len(), ADD);
@@ -221,11 +222,11 @@ impl<'a> Content<'a> {
             printer.end_object().map_err(too_large)?;
             return Ok(Some(printer.finish()));
         }
-        printer.key(ADD).map_err(too_large)?;
-        printer
-            .number(&format!("{{{}}}", amounts.join(", ")))
-            .and_then(|()| printer.end_object())
-            .map_err(too_large)?;
+        printer.key(ADD).and_then(|()| printer.begin_object()).map_err(too_large)?;
+        for (property, amount) in amounts {
+            printer.key(property).and_then(|()| printer.number(&amount.to_string())).map_err(too_large)?;
+        }
+        printer.end_object().and_then(|()| printer.end_object()).map_err(too_large)?;
         if is_in_order {
             debug_assert!(gundb_core::json::is_canonical(printer.as_str(), UNLIMITED), "{}", printer.as_str());
             return Ok(Some(printer.finish()));
