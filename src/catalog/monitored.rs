@@ -136,8 +136,8 @@ pub const PARKED: Monitored = Monitored {
     ),
 };
 
-/// Query for the entries `e` of one kind that concern a view or tracked table, whose owner sees them whole. The owner is
-/// looked up for each entry: a join would read all of `pg_class` even if there is none.
+/// Query for the entries `e` of one kind that concern a view or tracked table, whose owner sees them whole. The owner
+/// is looked up for each entry: a join would read all of `pg_class` even if there is none.
 macro_rules! entries_of_relations {
     ($kind:literal, $key:literal, $relation:literal, $from:literal) => {
         concat!(
