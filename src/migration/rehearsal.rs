@@ -132,7 +132,7 @@ fn warn_of_untracked(table: Oid) -> Result<()> {
     if rules.is_whole() && !rules.skips(&found.name) && status::has_followers(run::site()?)? {
         boundary::warning_with_hint(
             format!("followers will track table {} again after this step", catalog::quoted_table(table)?),
-            "To stop sharing it, track it again. Then send a script that also names it in skip of gundb.track_schema().",
+            "To stop sharing it, track it again. Then send a script that also adds it to skip of gundb.track_schema().",
         )?;
     }
     Ok(())

@@ -108,7 +108,9 @@ async fn script_that_untracks_a_table_warns_unless_it_skips_it() {
     pair.migrate("SELECT gundb.track_schema('public', skip => '{tag,runs}'); SELECT gundb.untrack_table('tag')").await;
     assert_eq!(warnings(), 1);
     pair.heal().await;
-    pair.until_north("4 done").await;
+    // North has tracked its schema again once it tracks a later table.
+    pair.migrate("CREATE TABLE later (id int PRIMARY KEY)").await;
+    until(&pair.north, "SELECT count(*) = 1 FROM pg_class WHERE relname = 'later' AND relhastriggers").await;
     let triggers = "SELECT count(*) FROM pg_trigger WHERE tgrelid = 'tag'::regclass";
     assert_eq!(pair.north.number(triggers).await, 0);
 }
