@@ -2,7 +2,7 @@
 
 use super::following::Pair;
 use super::world::has;
-use crate::scripted::until;
+use crate::scripted::{eventually, until};
 use crate::trust::until_says;
 use gundb_clusters::Session;
 
@@ -125,6 +125,25 @@ async fn no_write_can_come_between_a_script_and_its_report() {
     assert_eq!(pair.north.value(reported).await, "1");
 }
 
+const OWN_CODE: &str = "SELECT code::text FROM product WHERE name = 'own'";
+const OWN_CODES: &str =
+    "FROM gundb.event WHERE data ? 'code' AND key = (SELECT id::text FROM product WHERE name = 'own')";
+
+/// Waits until both sites have the same events of the code, and show the earliest. Two sites can stamp alike.
+async fn until_earliest_code_holds(Pair { hub, north, .. }: &Pair) {
+    let codes = format!("SELECT data->>'code' {OWN_CODES} ORDER BY hlc, site");
+    eventually(async || {
+        let mut seen = Vec::new();
+        for site in [hub, north] {
+            seen.push((site.rows(&codes).await.concat(), site.rows(OWN_CODE).await.concat()));
+        }
+        let holds = seen[0] == seen[1] && seen[0].0.get(..1) == Some(&seen[0].1);
+        (!holds).then(|| format!("events and rows: {seen:?}"))
+    })
+    .await;
+    assert_eq!(hub.number("SELECT count(*) FROM gundb.table_conflicts('product')").await, 0);
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn late_follower_keeps_the_value_that_a_default_has_given_elsewhere() {
     let pair = recording().await;
@@ -134,16 +153,37 @@ async fn late_follower_keeps_the_value_that_a_default_has_given_elsewhere() {
     hub.run("ALTER TABLE product ADD code uuid NOT NULL DEFAULT gen_random_uuid()").await;
     pair.heal().await;
     pair.until_north("1 done").await;
-    until(north, "SELECT gundb.sync_now('hub')").await;
-    let code = "SELECT code FROM product WHERE name = 'own'";
-    let earliest = "SELECT data->>'code' FROM gundb.event
-                     WHERE data ? 'code' AND key = (SELECT id::text FROM product WHERE name = 'own') ORDER BY hlc LIMIT 1";
     hub.run("RESET ROLE").await;
-    let earliest = hub.value(earliest).await;
-    for site in [hub, north] {
-        until_says(site, code, &earliest).await;
-    }
-    assert_eq!(hub.number("SELECT count(*) FROM gundb.table_conflicts('product')").await, 0);
+    until_earliest_code_holds(&pair).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn author_takes_the_value_that_a_default_has_given_earlier_at_a_follower() {
+    let pair = recording().await;
+    let Pair { hub, north, .. } = &pair;
+    hub.run("CREATE TABLE tag (id int PRIMARY KEY)").await;
+    pair.until_north("1 done").await;
+    north.run("SELECT gundb.follow_schema('hub', 'shop', until => 1)").await;
+    pair.cut().await;
+    north.run("INSERT INTO product (name, price) VALUES ('own', 5)").await;
+    hub.run("ALTER TABLE product ADD code uuid NOT NULL DEFAULT gen_random_uuid()").await;
+    hub.run("RESET ROLE").await;
+    // The hub gets the row, but cannot give it a value before north has.
+    let locker = pair.servers[0].connect("hub").await;
+    locker.run("BEGIN; LOCK product IN SHARE MODE").await;
+    pair.heal().await;
+    until(hub, "SELECT EXISTS (TABLE gundb.pending)").await;
+    until_says(north, "SELECT message FROM gundb.check_health('migrations')", "At step 2: hub").await;
+    pair.cut().await;
+    north.run("SELECT gundb.follow_schema('hub', 'shop')").await;
+    until(north, &format!("SELECT count(*) = 1 {OWN_CODES}")).await;
+    let code = north.value(OWN_CODE).await;
+    locker.run("COMMIT").await;
+    until(hub, &format!("SELECT count(*) = 1 {OWN_CODES}")).await;
+    assert_ne!(hub.value(OWN_CODE).await, code);
+    pair.heal().await;
+    until_earliest_code_holds(&pair).await;
+    assert_eq!(hub.value(OWN_CODE).await, code);
 }
 
 #[tokio::test(flavor = "multi_thread")]
