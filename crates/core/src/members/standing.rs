@@ -235,7 +235,10 @@ impl Members {
             let problem = Problem::warning(Code::OrderIncomplete, message).about(id.to_string());
             return Some(problem.command("Give the order again. Then run", approve_command(id, tool)));
         }
-        self.standings(request).find_map(|(site, standing, _)| {
+        // This site comes first: only of itself does it know the exact reason.
+        let mut standings = Vec::from_iter(self.standings(request));
+        standings.sort_by_key(|(site, ..)| *site != self.own);
+        standings.into_iter().find_map(|(site, standing, _)| {
             let problem = || {
                 let reason = standing.reason().unwrap_or_default();
                 let message = format!("Order {id} has not forgotten everything at {}: {reason}.", name(site));

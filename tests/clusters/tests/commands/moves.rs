@@ -236,13 +236,18 @@ async fn order_for_one_scope_stays_open_for_a_change_that_the_moved_row_lacks() 
     let firm = Firm::new(SCOPES).await;
     let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
     forget_at_once(&firm).await;
+    until_says(&north, SALES, "[n:north:1]").await;
     cut(&north).await;
     north.run("UPDATE sale SET code = 'peanuts'").await;
     hub.run(MOVE).await;
     let forget = "SELECT gundb.forget_all('sale/n', '{scope/north}')";
     hub.run(forget).await;
     heal(&north).await;
-    until_says(hub, "SELECT string_agg(message, '') FROM gundb.problem", "late changes in scope/north").await;
+    // Each site tells its own reason, also once it has heard the other's. One of the two has the smaller id.
+    for site in [hub, &north] {
+        until(site, "SELECT count(*) = 2 FROM gundb.forgotten f WHERE f::text ~ 'refer to the forgotten row'").await;
+        until_says(site, "SELECT string_agg(message, '') FROM gundb.problem", "late changes in scope/north").await;
+    }
     let late = "SELECT count(*) FROM gundb.event WHERE data::text ~ 'peanuts'";
     assert_eq!(hub.number(late).await, 1);
     hub.run(forget).await;
