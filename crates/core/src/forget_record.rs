@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use crate::milliseconds::DAY_MS;
 use crate::{Dot, Hlc, SiteId, as_text};
 
 /// Notes about one order.
@@ -283,6 +284,16 @@ impl Request {
             && !record.has_other_keys
             && self.suspect(record).is_none()
             && [self.first.dot.site, own].contains(&record.dot.site)
+    }
+
+    /// Returns true if a third site's order vouches for the key too, since it has come here with the first. A keeper's
+    /// order names the events that the first site had dropped, which may be all that a returning site has. A later one
+    /// could be forged, to make this site forget its events of another key.
+    pub(crate) fn vouches_after_absence(&self, record: &Record) -> bool {
+        self.is_by_key()
+            && record.is_by_key
+            && self.suspect(record).is_none()
+            && record.since_ms < self.first.since_ms.saturating_add(DAY_MS)
     }
 
     /// Returns the untrusted site that is behind an order. Orders that follow from an untrusted one are no better.

@@ -519,3 +519,30 @@ async fn keeper_forgets_a_row_under_the_former_key_whose_events_the_ordering_sit
     all_show(&[&hub, &north], "2:a:10 3:a:10").await;
     until(&hub, "SELECT count(*) = 0 FROM tracked.stock e WHERE e.key = '1' OR e::text LIKE '%Ada%'").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn returning_site_learns_the_forgotten_key_from_events_that_only_the_keeper_has_named() {
+    let server = Cluster::start(&Postgres::fifteen(), &[SETTINGS[0], SETTINGS[1], ("gundb.forget_after", "0")]);
+    let hub = hub(&server).await;
+    let ship = shop(&server, "ship", "").await;
+    let north = shop(&server, "north", "").await;
+    until(&ship, "SELECT gundb.sync_now('hub')").await;
+    ship.run("SELECT gundb.pause_peer('hub')").await;
+    until(&ship, "SELECT bool_or(state = 'paused') FROM gundb.peer_status").await;
+    hub.run("SELECT gundb.retire_site('ship')").await;
+    sell(&hub).await;
+    cut(&hub).await;
+    until(&north, IS_CUT).await;
+    north.run(KEEP).await;
+    until(&north, HAS_DROPPED).await;
+    north.run("SELECT gundb.forget('stock', '1')").await;
+    until(&hub, "SELECT count(*) > 1 AND count(data->>'key') = 0 FROM tracked.stock WHERE type = 'gundb.Forgotten'")
+        .await;
+    ship.run("UPDATE stock SET name = 'Ada' WHERE id = 1").await;
+    ship.run("SELECT gundb.resume_peer('hub')").await;
+    until(&ship, "SELECT gundb.sync_now('hub')").await;
+    for site in [&ship, &hub, &north] {
+        until(site, "SELECT count(*) = 0 FROM tracked.stock e WHERE e::text LIKE '%Ada%'").await;
+    }
+    all_show(&[&hub, &ship], "2:a:10 3:a:10").await;
+}

@@ -187,7 +187,7 @@ impl<L: LogMut> Upkeep<'_, L> {
         // A site that comes back from a backup may have written about the key since, which the others have removed.
         if first.key.is_none()
             && !record.is_hindered()
-            && request.vouches_for_key(record, site)
+            && (request.vouches_for_key(record, site) || request.vouches_after_absence(record))
             && let key @ Some(_) = only_key(originals())
         {
             return self.log.put_record(&Record { key, is_key_inferred: true, ..first.clone() }).map(|()| false);
