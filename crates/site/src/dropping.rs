@@ -7,7 +7,7 @@
 use gundb_core::Hlc;
 use gundb_core::log::Log;
 use gundb_core::members::Members;
-use gundb_core::retention::{Gate, Plan, Removal, RetainedLog, Setting, Settings, changes_views};
+use gundb_core::retention::{Gate, NeededRevert, Plan, Removal, RetainedLog, Setting, Settings, changes_views};
 use gundb_replication::signatures::before_dropping;
 
 use crate::retention::{may_drop, with_scopes};
@@ -55,6 +55,9 @@ pub fn delete_some<B: Backend>(site: &mut B, stream: &str, events_max: u64) -> R
     if removals.is_empty() || !may_drop(site)? {
         return Ok(Deleted::Nothing);
     }
+    if views_since.is_some() && !is_table && keep_needed_reverts(site, stream, &removals)? {
+        return delete_some(site, stream, events_max);
+    }
     let run = site.current_run()?;
     removals.retain(|removal| run.is_none_or(|run| !removal.is_of_run(run.number())));
     if removals.is_empty() {
@@ -86,6 +89,19 @@ pub fn delete_some<B: Backend>(site: &mut B, stream: &str, events_max: u64) -> R
     }
     let events = removals.iter().map(|removal| removal.events).sum();
     Ok(Deleted::Some(events, removals.iter().map(|removal| removal.anchor.hlc).max().unwrap_or(Hlc::MIN)))
+}
+
+/// Makes the gate keep the reverts in these removals that newer events need. Returns true if there are any.
+fn keep_needed_reverts<B: Backend>(site: &mut B, stream: &str, removals: &[Removal]) -> Result<bool, B::Error> {
+    let mut needed = Vec::new();
+    for removal in removals {
+        let find = || NeededRevert::among(&*site.log()?, removal.first.dot.stream, site.ids_of(removal)?);
+        needed.extend(site.in_snapshot(find)?);
+    }
+    if !needed.is_empty() {
+        update_gates(site, &[stream.to_owned()], |gate| gate.keep(&needed))?;
+    }
+    Ok(!needed.is_empty())
 }
 
 /// Lets the old events of a stream go without the delays of its gate. Returns their number; None if the stream has no

@@ -37,7 +37,7 @@ impl Plan {
         for last in to.iter() {
             let event_from = |seq| log.event_from(&Dot { seq, ..last });
             let mut seq = self.start(log, last)?.max(from.get(last.site, last.stream, last.lane));
-            while let Some(seqs) = next_hole(event_from, (seq, last), before, &self.orders)? {
+            while let Some(seqs) = next_hole(event_from, (seq, last), before, &self.staying)? {
                 count += seqs.end - seqs.start;
                 seq = seqs.end;
             }

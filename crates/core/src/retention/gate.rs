@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::counted_time::CountedTime;
+use super::reverts::NeededRevert;
 use super::setting::{definition, step_ms};
 use super::{Closing, RetainedLog, Setting};
 use crate::definitions::DELETION_APPROVED;
@@ -71,6 +72,9 @@ pub struct Gate {
     pub(super) ripe: Clock,
     /// The events on probation, the oldest first.
     arrivals: Vec<Arrival>,
+    /// The old reverts that stay for the sake of newer events.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) reverts: Vec<NeededRevert>,
     /// The heads of the stream's lanes.
     #[serde(skip)]
     pub(super) held: Clock,
@@ -121,6 +125,7 @@ impl Gate {
         gate.keep_ms = keep_ms;
         gate.has_keeper = has_keeper;
         gate.note_arrivals();
+        gate.reverts = NeededRevert::still_needed(log, &gate.reverts)?;
         Ok(Some(gate))
     }
 
@@ -136,9 +141,16 @@ impl Gate {
             closed_until: None,
             ripe: Clock::new(),
             arrivals: Vec::new(),
+            reverts: Vec::new(),
             held: Clock::new(),
             is_changed: true,
         }
+    }
+
+    /// Keeps these reverts for as long as they are needed.
+    pub fn keep(&mut self, reverts: &[NeededRevert]) {
+        self.reverts.extend(reverts);
+        self.is_changed = true;
     }
 
     /// Notes where the store is now. In another place than before, it was restored or copied.

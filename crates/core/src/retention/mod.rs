@@ -20,6 +20,7 @@
 //! | `announcement` | the deletions that wait there |
 //! | `holders` | the old events that other sites may still hold |
 //! | `partial` | the views that lack old events |
+//! | `reverts` | the old reverts that newer events need |
 //! | `plan` | the events that may be dropped now |
 //! | `status` | the reason why old events stay; the health check |
 
@@ -33,6 +34,7 @@ mod group;
 mod holders;
 mod partial;
 mod plan;
+mod reverts;
 mod setting;
 mod status;
 mod window;
@@ -53,6 +55,7 @@ pub use gate::{Delay, Gate};
 pub use group::{covers, group_of, group_of_table, is_group, lists_scope};
 pub use partial::{partial_before, unagreed_views};
 pub use plan::{Plan, Removal, changes_views};
+pub use reverts::NeededRevert;
 pub use setting::{
     Closing, KEEP_MS, Keeper, RetentionError, Setting, Settings, is_tracked, keep_text, short_keep_warning,
 };

@@ -5,21 +5,17 @@ use std::collections::BTreeSet;
 use uuid::Uuid;
 
 use super::group::ScopeHolders;
+use super::reverts::{IDS_AT_ONCE, target_of};
 use super::setting::window_at;
 use super::witness::Testimony;
 use super::{Blocker, Cuts, Gate, RetainedLog, Setting, Settings, is_tracked, straggler_rows, uncovered};
-use crate::fold::REVERTED;
-use crate::forget::{Content, Record};
+use crate::forget::Record;
 use crate::hole::{Cause, Hole, next_hole};
 use crate::log::Log;
 use crate::members::{Acknowledgement, Members};
 use crate::page::transaction_end;
 use crate::tracked::Cut;
-use crate::view::reverted_by;
-use crate::{Clock, Dot, Event, Hlc, Json, Seq, StreamId};
-
-/// Number of ids whose events are in memory at once.
-const IDS_AT_ONCE: usize = 100;
+use crate::{Clock, Dot, Event, Hlc, Seq, StreamId};
 
 /// The retention of one stream as of now.
 #[derive(Debug, Clone)]
@@ -44,7 +40,8 @@ pub struct Plan {
     pub(super) closed: Clock,
     /// Consumers, witnesses and problems, each with the events that it lets go.
     pub(super) limits: Vec<(Blocker, Clock)>,
-    pub(super) orders: BTreeSet<Dot>,
+    /// Orders to forget, and needed reverts. Holes go around them.
+    pub(super) staying: BTreeSet<Dot>,
     pub(super) holes: Vec<Hole>,
 }
 
@@ -88,6 +85,8 @@ impl Plan {
             gate.follow_closing(log, closing)?;
         }
         let now_ms = gate.as_ref().map_or(now_ms, Gate::believed_ms);
+        let mut staying = log.orders(id)?;
+        staying.extend(gate.iter().flat_map(|gate| &gate.reverts).map(|one| one.revert));
         let mut plan = Plan {
             gate,
             since: None,
@@ -100,7 +99,7 @@ impl Plan {
             closed: held.clone(),
             held,
             limits,
-            orders: log.orders(id)?,
+            staying,
             holes,
         };
         if let Some((keep_ms, (_, stated))) = plan.setting.keep_ms.zip(settings.stated(settings.own, stream)) {
@@ -236,7 +235,7 @@ impl Plan {
             let event_from = |seq| log.event_from(&Dot { seq, ..last });
             let mut from = self.start(log, last)?;
             while events_max > 0
-                && let Some(seqs) = next_hole(event_from, (from, last), since, &self.orders)?
+                && let Some(seqs) = next_hole(event_from, (from, last), since, &self.staying)?
                 && let Some(first) = event_from(seqs.start)?
                 && let Some(anchor) = event_from(seqs.end.min(seqs.start + events_max))?
             {
@@ -276,10 +275,7 @@ pub fn changes_views<L: Log>(log: &L, stream: StreamId, old: &[Uuid], since: Hlc
             if events.iter().any(|event| event.hlc >= since) {
                 return Ok(true);
             }
-            let reverts = events.iter().filter(|event| event.kind == REVERTED);
-            ids = reverts
-                .filter_map(|one| reverted_by(&one.id, REVERTED, &Json::Object(Content::of(one).meta)))
-                .collect();
+            ids = events.iter().filter_map(target_of).collect();
         }
     }
     Ok(false)

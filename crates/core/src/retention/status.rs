@@ -154,7 +154,7 @@ impl Plan {
         let (deletable, mut found) = (stamp(overdue.millis().saturating_sub(2 * pause_ms)), None);
         for head in self.held.iter() {
             let event_from = |seq| log.event_from(&Dot { seq, ..head });
-            let Some(seqs) = next_hole(event_from, (self.start(log, head)?, head), overdue, &self.orders)? else {
+            let Some(seqs) = next_hole(event_from, (self.start(log, head)?, head), overdue, &self.staying)? else {
                 continue;
             };
             let Some(anchor) = event_from(seqs.end)? else { continue };

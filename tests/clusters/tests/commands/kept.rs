@@ -314,6 +314,35 @@ async fn keeper_tells_of_a_second_copy_that_was_written_in_time_and_arrives_late
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn revert_stays_as_long_as_a_newer_copy_of_its_event() {
+    let mut fleet = Fleet::new().await;
+    let van = fleet.world.enrol("van").await;
+    let [twice, after] = ["00000000-0000-0000-0000-000000000001", "00000000-0000-0000-0000-000000000002"];
+    let append = |id: &str| format!("SELECT gundb.append('sales', 'Sold', id => '{id}')");
+    let revert = format!("SELECT gundb.revert('sales', '{{{twice}}}')");
+    for sql in [append(twice), revert, append(after), sale("'a'", 0, 1, "a")] {
+        fleet.world.hub.run(&sql).await;
+    }
+    fleet.sync().await;
+    fleet.set_day(20).await;
+    fleet.world.device(&van, &["append", "sales", "Sold", "--id", twice]);
+    fleet.world.device(&van, &["append", "sales", "Sold"]);
+    fleet.world.sync(&van);
+    fleet.sync().await;
+    fleet.set_day(40).await;
+    eventually(async || {
+        fleet.world.sync("till");
+        fleet.each_says(&["stream", "approve-deletion", "sales"], "may go now");
+        let mut held = fleet.keeping.iter().map(|store| fleet.world.device(store, &["--json", "read", "sales"]));
+        held.find(|events| events.contains(after))
+    })
+    .await;
+    fleet.assert_like_hub("total").await;
+    fleet.pass(40).await;
+    fleet.assert_like_hub("total").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn restamp_of_a_settled_id_is_told() {
     let mut fleet = Fleet::new().await;
     let id = "00000000-0000-0000-0000-000000000001";
