@@ -12,7 +12,7 @@ use crate::state::shared::DatabaseSlot;
 use crate::tracking::declare::concerned_tables::Concerned;
 use crate::tracking::declare::options::{declare, follow};
 use crate::tracking::declare::upkeep::{self, Left, Rewrite};
-use crate::tracking::keys::{after_restore, own_keys, ranges};
+use crate::tracking::keys::{after_restore, marks, own_keys, ranges};
 use crate::tracking::scopes::gain::switch;
 use crate::tracking::table::Tracked;
 use crate::tracking::{merge, table};
@@ -73,6 +73,8 @@ pub struct KeyBlocks {
     rewrites: BTreeMap<String, Rewrite>,
     /// True if new definitions may concern the sequences that count in ranges.
     are_ranges_due: bool,
+    /// True if those sequences may have moved.
+    are_marks_due: bool,
     /// The options and choices under which each table's overlaps were last counted, by stream.
     counted_under: BTreeMap<String, TableOptions>,
     touched: Touched,
@@ -117,6 +119,9 @@ impl Chore for KeyBlocks {
             }
             self.leave_out_settled()?;
         }
+        if self.may_give == Some(true) && core::mem::take(&mut self.are_marks_due) {
+            chore("mark the positions of sequences", marks::write_due)?;
+        }
         let until = begun.elapsed() + STEP_MAX;
         while let Some((table, stream)) = self.round.pop_if(|_| begun.elapsed() < until) {
             self.check(table, stream)?;
@@ -140,6 +145,7 @@ impl KeyBlocks {
     /// Makes the settled tables due whose sequences need something.
     fn sweep(&mut self, mine: &DatabaseSlot, now: Instant) -> Result<()> {
         self.swept = Some((now, mine.writes.look()));
+        self.are_marks_due = true;
         self.round = self.settled.iter().map(|(stream, (tracked, _))| (tracked.table, stream.clone())).collect();
         self.leave_out_settled()?;
         if !self.round.is_empty() {
@@ -186,6 +192,7 @@ impl KeyBlocks {
         if held.is_empty() {
             return Ok(());
         }
+        self.are_marks_due = true;
         if concerned.is_everything || !concerned.streams.is_empty() {
             self.are_ranges_due = !catalog::tracked_tables()?.is_empty();
             // A new site gets keys of every sequence.

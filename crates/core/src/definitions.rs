@@ -152,6 +152,8 @@ definition_types! {
     SITE_NUMBERED = SiteNumbered, "", Definer, Everything;
     /// A site has a sequence that counts in ranges. Key: the schema.
     SEQUENCE_DECLARED = SequenceDeclared, "", Anybody, Everything;
+    /// A site has counted to a number in such a sequence. Key: the schema.
+    SEQUENCE_REACHED = SequenceReached, "", Anybody, Nothing;
     /// A site owns the keys of a sequence. Key: the name of their ledger, as for the next four.
     KEYS_CLAIMED = KeysClaimed, "", Anybody, Ledger;
     /// A site asks for a block of keys.

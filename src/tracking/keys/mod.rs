@@ -7,6 +7,7 @@
 //! | `after_restore` | keys that were given out after a backup |
 //! | `interleaved` | keys of other sites that arrive, and keys that were drawn out of turn |
 //! | `ranges` | sequences that count in this site's range |
+//! | `marks` | how far they have counted, as peers know it |
 //! | `returned_numbers` | their numbers that come back after a restore |
 //! | `series` | columns that do so |
 //! | `default_sequences` | the sequences that defaults reach |
@@ -16,6 +17,7 @@ pub mod after_restore;
 pub mod default_sequences;
 pub mod interleaved;
 pub mod ledger;
+pub mod marks;
 pub mod own_keys;
 pub mod ranges;
 pub mod returned_numbers;

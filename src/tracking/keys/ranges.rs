@@ -10,6 +10,7 @@ use crate::log::run;
 use crate::pg::spi;
 use crate::tracking::declare::options::definitions;
 use crate::tracking::keys::default_sequences::Draw;
+use crate::tracking::keys::marks::Mark;
 use crate::tracking::keys::own_keys;
 use crate::tracking::table::declarations::own_sites;
 use gundb_core::definitions::{SCHEMA_OPTIONS_SET, SEQUENCE_DECLARED};
@@ -217,8 +218,13 @@ impl Ranged {
         Ok(site == run::site()?.0 && definitions.iter().any(|it| it.hlc.millis() < at_ms && names(it)))
     }
 
+    /// Returns the least amount by which a sequence skips after a restore.
+    pub fn least_skip(&self) -> i64 {
+        self.options.range_size() / 100
+    }
+
     fn skip(&self, sequence: &Sequence) -> Result<()> {
-        spi::as_table_owner(sequence.oid, || own_keys::skip(sequence, self.options.range_size() / 100))
+        spi::as_table_owner(sequence.oid, || own_keys::skip(sequence, self.least_skip()))
     }
 
     fn maintain(&self) -> Result<()> {
@@ -234,7 +240,10 @@ impl Ranged {
             }
             sequence.confine(self.range.map(Range::block))?;
             if self.range.is_some() && !self.confines(&sequence) && self.has_missed_skip(&sequence.name)? {
-                self.sequences()?.iter().filter(|one| one.oid == sequence.oid).try_for_each(|one| self.skip(one))?;
+                for one in self.sequences()?.iter().filter(|one| one.oid == sequence.oid) {
+                    self.skip(one)?;
+                    Mark::own(self)?.iter().try_for_each(|mark| mark.pass(self, one))?;
+                }
             }
             let is_own = || present.iter().any(|one| one.sequence.oid == sequence.oid);
             let is_foreign = listed(&self.options.sequences).contains(&sequence.name) && !is_own();

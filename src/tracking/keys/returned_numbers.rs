@@ -1,24 +1,30 @@
-//! Moves the sequences that count in ranges past the numbers of own rows that come back after a restore. There may be
-//! more of these than the sequences have skipped.
+//! Moves the sequences that count in ranges past the numbers that come back after a restore, in own rows and in
+//! [marks](super::marks). There may be more of these than the sequences have skipped.
 
 use crate::catalog::{self, SchemaSequence};
 use crate::error::Result;
 use crate::pg::spi;
+use crate::tracking::keys::marks::Mark;
 use crate::tracking::keys::ranges::Ranged;
 use crate::tracking::past::forget::texts_of;
 use crate::tracking::table;
+use gundb_core::definitions::SEQUENCE_REACHED;
 use gundb_core::tracked::INSERTED;
 use gundb_core::{Event, StreamId};
 use pgrx::pg_sys::Oid;
 
 /// Runs when own events have come back.
 pub fn pass(events: &[&Event]) -> Result<()> {
-    if events.iter().all(|event| event.kind != INSERTED) || !catalog::Feature::Keys.is_installed() {
+    if !events.iter().any(|event| [INSERTED, SEQUENCE_REACHED].contains(&event.kind.as_str()))
+        || !catalog::Feature::Keys.is_installed()
+    {
         return Ok(());
     }
     spi::with_latest_snapshot(|| {
         for ranged in Ranged::all()? {
+            let marks = Mark::among(&ranged, events);
             for one in spi::as_table_owner(ranged.table, || ranged.confined())? {
+                marks.iter().try_for_each(|mark| mark.pass(&ranged, &one.sequence))?;
                 spi::as_table_owner(one.sequence.oid, || pass_one(&one, events))?;
             }
         }

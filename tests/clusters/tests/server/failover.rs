@@ -401,6 +401,26 @@ async fn two_recoveries_of_one_backup_are_two_contributors() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn sequence_passes_numbers_that_no_row_shows_and_those_of_an_earlier_restore() {
+    let mut firm = Firm::new(&Postgres::fifteen()).await;
+    let standbys = [firm.standby("first").await, firm.primary.base_backup(&["-R"])];
+    standbys[0].stop(Stop::Fast);
+    let mut last = firm.hub.number("SELECT max(nextval('receipt_no')) FROM generate_series(1, 30000)").await;
+    // A new definition wakes the worker, which would otherwise look within a minute.
+    firm.hub.run("SELECT gundb.create_stream('notes')").await;
+    for standby in standbys {
+        let marks = "FROM gundb.definition WHERE type = 'SequenceReached' AND (data->>'position')::int > ";
+        let is_marked = format!("SELECT count(*) > 0 {marks} {last} - 5000");
+        comes_to(&firm.shop, &is_marked, "t").await;
+        firm.promote(standby, Stop::Immediate, None).await;
+        comes_to(&firm.hub, &is_marked, "t").await;
+        let next = firm.hub.number("SELECT nextval('receipt_no')").await;
+        assert!(next > last, "{next} follows {last}");
+        last = next;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn sequences_whose_ranges_were_lost_skip_when_those_come_back() {
     let mut firm = Firm::new(&Postgres::fifteen()).await;
     firm.hub.run("CREATE SEQUENCE credit_no").await;
