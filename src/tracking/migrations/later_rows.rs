@@ -272,6 +272,8 @@ fn is_stranded(part: &Tracked, key: &str, moment: &Moment) -> Result<bool> {
     }
     let mut changes = with_histories(part, Visibility::Latest, |histories| histories.changes(key))?;
     changes.retain(|change| change.mark.site == moment.here.0);
+    // A withdrawn scope always lacks the author's results, but other sites have them.
+    let moment = Moment { lacking: BTreeSet::new(), ..moment.clone() };
     Ok(!changes.is_empty() && !moment.has_judged(&changes, StreamId::of_name(part.stream_name())))
 }
 

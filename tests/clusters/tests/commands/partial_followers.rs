@@ -79,6 +79,8 @@ async fn script_converts_only_the_stranded_rows_of_a_withdrawn_scope() {
     let firm = Firm::new(SCOPES).await;
     let hub = &firm.hub;
     let both = firm.shop("district", "north,south").await;
+    both.run("INSERT INTO sale (id, shop, code) VALUES ('sent', 'south', 'own code')").await;
+    until(hub, "SELECT count(*) = 3 FROM sale").await;
     cut(&both).await;
     both.run("INSERT INTO sale VALUES ('stranded', 'south')").await;
     hub.run("SELECT gundb.grant_scope('district', 'south', withdraw => true)").await;
@@ -88,10 +90,10 @@ async fn script_converts_only_the_stranded_rows_of_a_withdrawn_scope() {
         .await;
     until(&both, "SELECT step = 1 FROM gundb.schema_status WHERE is_local").await;
     let codes = "SELECT string_agg(code, ',' ORDER BY id) FROM sale";
-    assert_eq!(both.value(codes).await, "n,secret code,stranded");
+    assert_eq!(both.value(codes).await, "n,secret code,own code,stranded");
     hub.run("SELECT gundb.grant_scope('district', 'south')").await;
     for site in [hub, &both] {
-        until_says(site, codes, "n,secret,stranded").await;
+        until_says(site, codes, "n,secret,sent,stranded").await;
     }
 }
 
