@@ -7,8 +7,11 @@ from storm.everything.ledger import Key, Ledger, Write, rows_of, scope_of
 
 
 def false_alarms(ledger: Ledger, sights: Mapping[str, Sight], has_old_site: bool) -> Iterator[Complaint]:
+    authors = {write.marker: write.site for write in ledger.writes}
+    unsent = ((sight, part) for sight in sights.values() for part in sight.held - sights["hub"].held)
+    is_blocked = any(authors.get(part.marker) != sight.name for sight, part in unsent)
     for sight in sights.values():
-        caused = caused_codes(ledger, sight, sights["hub"], has_old_site)
+        caused = caused_codes(ledger, sight, sights["hub"], has_old_site) | ({"relay_blocked"} if is_blocked else set())
         for code, message in sight.warnings.items():
             if code not in caused:
                 yield Fault.FALSE_ALARM, code, f"{sight.name} has {code}: {message}"
@@ -20,6 +23,9 @@ def caused_codes(ledger: Ledger, sight: Sight, hub: Sight, has_old_site: bool) -
     # The insert of a move can arrive without its delete, if that is lost or stranded.
     halved = [write for write in ledger.writes if write.is_doomed or (ledger.has_withdrawn and write.site == "north")]
     in_two_places = moved_twice.union(*(write.moved for write in halved))
+    # A withdrawn scope keeps its stale rows, also those that have moved out since.
+    stale = {key for key, row in rows_of(sight.rows) if scope_of(row) in sight.withdrawn}
+    in_two_places |= {key for write in ledger.writes for key in write.moved & stale}
     missed = [write for write in ledger.writes if is_before_script(ledger, write)]
     causes = {
         "number_lost": moved_twice or any((key, "price") in one.cells & other.cells for one, other, key in rivals),

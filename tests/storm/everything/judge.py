@@ -118,7 +118,9 @@ class Judge:
         return is_listed and self.hub.warns("write_after_cut")
 
     def is_stranded(self, write: Write) -> bool:
-        return bool(write.parts - self.hub.held) and self.sights[write.site].warns("changes_unsent")
+        """After a restore of its author, the only copy of a write may be at another site."""
+        unsent = write.parts - self.hub.held
+        return any(unsent & sight.held and sight.warns("changes_unsent") for sight in self.sights.values())
 
     @staticmethod
     def replaces(later: Write, write: Write, fact: Fact) -> bool:

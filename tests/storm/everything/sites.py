@@ -91,6 +91,10 @@ class Database(Site):
             return True
         return bool(self.ask("SELECT gundb.sync_now(%s, %s::interval)", self.upstream.name, f"{seconds} s")[0])
 
+    def begin_snapshot(self) -> None:
+        """Lets the open transaction see one moment. A step that is running ends before it, and none begins."""
+        self.ask(f"SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; LOCK {', '.join(self.tables)} IN ACCESS SHARE MODE")
+
     def rows(self) -> Tables:
         """Reads all tables at one moment."""
         tables = ", ".join(f"'{table}', ({ROWS.format(table)})" for table in self.tables)
@@ -115,7 +119,8 @@ class Database(Site):
     def dump(self) -> Backup | None:
         """Returns None if the dump could not be restored."""
         with self.connection.transaction():
-            [snapshot] = self.ask("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; SELECT pg_export_snapshot()")
+            self.begin_snapshot()
+            [snapshot] = self.ask("SELECT pg_export_snapshot()")
             if self.ask(ORPHANS):
                 return None
             roles = self.client("pg_dumpall", "--roles-only").replace("CREATE ROLE postgres;", "")
