@@ -100,7 +100,7 @@ class Judge:
         bearers = [write, *carried]
         if (
             fact.key in self.forgotten
-            or any(self.replaces(later, write, fact) for later in self.arrived)
+            or any(self.replaces(later, bearer, fact) for later in self.arrived for bearer in bearers)
             or any(bearer.is_doomed or self.is_stranded(bearer) for bearer in bearers)
             or self.hub.warns_of_pending(fact.key)
             or self.is_named_after_cut(fact.key)
