@@ -46,7 +46,8 @@ def caused_codes(ledger: Ledger, sight: Sight, hub: Sight, has_old_site: bool) -
         "order_stuck": ledger.has_withdrawn and "south" in forgotten_scopes(ledger),
         "write_after_cut": ledger.is_cut and ledger.restored,
         "scope_not_sent": sight.withdrawn,
-        "changes_unsent": sight.held - hub.held,
+        # A follower converts its writes that the script's author had not seen, also in a scope that it has lost since.
+        "changes_unsent": sight.held - hub.held or (sight.withdrawn and any(one.site == sight.name for one in missed)),
         "site_outdated": has_old_site,
         # South then dials a site that cannot tell a copy from its original.
         "copy_unconfirmed": has_old_site and sight.name == "south" and "south" in ledger.restored,
