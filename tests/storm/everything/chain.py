@@ -147,14 +147,21 @@ class Chain:
         return before == self.changes() and not self.give_up_events() and is_in_sync
 
     def give_up_events(self) -> bool:
-        """No link brings back the lost events of a withdrawn scope, so the administrator does what health says."""
+        """Does what health says if no link brings lost events back: their scope is withdrawn, or they are gone."""
         north = self.sites["north"]
-        for name in self.unsettled & {"north", "district"} if north.entitled - north.scopes else ():
-            warning = dict(self.sites[name].warnings()).get("events_lost")
-            if warning and "takes them back" not in warning:
-                self.story.append(f"{name}: -- gives up {self.sites[name].ask('SELECT gundb.give_up_events()')} events")
+        for site in (self.sites[name] for name in sorted(self.unsettled)):
+            is_cut_off = site.name in ("north", "district") and north.entitled - north.scopes
+            warning = dict(site.warnings()).get("events_lost")
+            if warning and ((is_cut_off and "takes them back" not in warning) or self.are_gone(site)):
+                self.story.append(f"{site.name}: -- gives up {site.ask('SELECT gundb.give_up_events()')} events")
                 return True
         return False
+
+    def are_gone(self, site: Database) -> bool:
+        """Returns whether the lost events of a site have gone with a second restore, of the site that had them."""
+        [own] = site.ask("SELECT gundb.site_id()::text")
+        authors = (author for other in self.sites.values() for author, _ in other.ahead_of(site))
+        return len(self.ledger.restored) > 1 and own not in authors
 
     def settle(self) -> None:
         self.story.append("-- all lines work, and all sites exchange events")

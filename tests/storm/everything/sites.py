@@ -18,6 +18,9 @@ from storm.server import TIMEOUT, run_program
 ROWS = "SELECT coalesce(json_agg(r ORDER BY r::text), '[]') FROM {} r"
 PARTS = """SELECT DISTINCT ARRAY[meta->>'marker', relname::text]
              FROM gundb.event e JOIN pg_class c ON c.oid = e.tableoid WHERE meta ? 'marker'"""
+BEYOND = """SELECT ARRAY[e.site::text, concat_ws(' ', s.name, e.type, e.key, e.data, e.meta)]
+              FROM gundb.stream_table s JOIN gundb.event e ON e.tableoid = s.relid
+             WHERE NOT gundb.clock_covers(%s::gundb.clock, gundb.dot(e.site, gundb.stream_id(s.name), e.lane, e.seq))"""
 WARNINGS = "SELECT ARRAY[code, message] FROM gundb.problem WHERE status IN ('WARNING', 'CRITICAL')"
 # A dump cannot restore a foreign key that has orphans.
 ORPHANS = "SELECT id FROM line WHERE sale NOT IN (SELECT id FROM sale)"
@@ -107,6 +110,11 @@ class Database(Site):
 
     def warnings(self) -> list[tuple[str, str]]:
         return [(code, message) for code, message in self.ask(WARNINGS)]
+
+    def ahead_of(self, other: "Database") -> list[tuple[str, str]]:
+        """Returns the events that another site lacks, each as its author's id and a description."""
+        [clock] = other.ask("SELECT gundb.site_clock()::text")
+        return [(author, event) for author, event in self.ask(BEYOND, clock)]
 
     def copy(self) -> Backup:
         path = self.machines.directory / f"{self.name}-copy"

@@ -24,10 +24,6 @@ from storm.verdict import Finding
 from storm.world import Equipment, Options, World
 
 COLUMNS = "SELECT attname::text FROM pg_attribute WHERE attrelid = to_regclass('sale') AND NOT attisdropped"
-UNSENT = """SELECT concat_ws(' ', s.name, e.site, e.type, e.key, e.data, e.meta)
-              FROM gundb.stream_table s JOIN gundb.event e ON e.tableoid = s.relid
-             WHERE NOT gundb.clock_covers(%s::gundb.clock, gundb.dot(e.site, gundb.stream_id(s.name), e.lane, e.seq))
-             LIMIT 5"""
 # The classes of SQLSTATEs by which a site refuses a write: constraints, races, rights, and the state of things.
 REFUSALS = ("2200H", "23", "40", "42501", "55000")
 
@@ -69,11 +65,10 @@ class EverythingWorld(World[Life]):
 
     def explain(self) -> Iterator[str]:
         yield f"-- with {', '.join(sorted(self.life.features))}"
-        [at_hub] = self.chain.hub.ask("SELECT gundb.site_clock()::text")
         for site in filter(Database.is_open, self.sites.values()):
             yield from (f"{site.name} warns of {code}: {message}" for code, message in site.warnings())
             yield from site.ask(f"SELECT '{site.name} has pending ' || p::text FROM gundb.pending p LIMIT 5")
-            yield from (f"{site.name} holds, and the hub lacks {one}" for one in site.ask(UNSENT, at_hub))
+            yield from (f"{site.name} holds, and the hub lacks {one}" for _, one in site.ahead_of(self.chain.hub)[:5])
             yield from site.ask(
                 f"SELECT '{site.name} dials: ' || last_error FROM gundb.peer_status WHERE last_error > ''"
             )
