@@ -318,14 +318,16 @@ async fn revert_stays_as_long_as_a_newer_copy_of_its_event() {
     let mut fleet = Fleet::new().await;
     let van = fleet.world.enrol("van").await;
     let [twice, after] = ["00000000-0000-0000-0000-000000000001", "00000000-0000-0000-0000-000000000002"];
-    let append = |id: &str| format!("SELECT gundb.append('sales', 'Sold', id => '{id}')");
+    let append = |kind: &str, id: &str| format!("SELECT gundb.append('sales', '{kind}', id => '{id}')");
+    // This view is not kept, so it is computed again when its window moves.
+    let view = "SELECT gundb.define_view('weighed', $$SELECT count(*) AS n FROM sales WHERE type = 'Weighed'$$)";
     let revert = format!("SELECT gundb.revert('sales', '{{{twice}}}')");
-    for sql in [append(twice), revert, append(after), sale("'a'", 0, 1, "a")] {
+    for sql in [view.to_owned(), append("Weighed", twice), revert, append("Sold", after), sale("'a'", 0, 1, "a")] {
         fleet.world.hub.run(&sql).await;
     }
     fleet.sync().await;
     fleet.set_day(20).await;
-    fleet.world.device(&van, &["append", "sales", "Sold", "--id", twice]);
+    fleet.world.device(&van, &["append", "sales", "Weighed", "--id", twice]);
     fleet.world.device(&van, &["append", "sales", "Sold"]);
     fleet.world.sync(&van);
     fleet.sync().await;
@@ -337,6 +339,8 @@ async fn revert_stays_as_long_as_a_newer_copy_of_its_event() {
         held.find(|events| events.contains(after))
     })
     .await;
+    let digest = fleet.world.hub.value("SELECT gundb.view_digest('weighed')").await;
+    fleet.each_says(&["view", "digest", "weighed"], &digest);
     fleet.assert_like_hub("total").await;
     fleet.pass(40).await;
     fleet.assert_like_hub("total").await;
