@@ -31,7 +31,7 @@ from storm.numbers.world import NumbersWorld
 from storm.production.machines import USER
 from storm.production.world import ProductionWorld
 from storm.scopes.world import ScopesWorld
-from storm.server import Server
+from storm.server import Server, run_program
 from storm.shrinking import shrink
 from storm.steps.world import StepsWorld
 from storm.tables.world import TablesWorld
@@ -53,6 +53,7 @@ KINDS: dict[str, Kind] = {
     "everything": EverythingWorld,
 }
 SHRINK_SECONDS = 120
+REMAINS = Path("target/storm")
 CRASH = re.compile(r"terminated by (signal|exception)|PANIC|TRAP|panicked|assertion")
 COMMON_VERDICTS = (Verdict.ERROR, Verdict.STUCK, Verdict.CRASH, Verdict.EXCEPTION)
 
@@ -120,8 +121,11 @@ def find_fault(world: World[Any]) -> Finding | None:
     return None
 
 
-def live(kind: Kind, life: object, equipment: Equipment) -> Outcome:
-    """Lives a life, and leaves the servers ready for the next. A crash outweighs any other finding."""
+def live(kind: Kind, life: object, equipment: Equipment, remains: Path | None = None) -> Outcome:
+    """Lives a life, and leaves the servers ready for the next. A crash outweighs any other finding.
+
+    If the life fails, its directory is copied to `remains`.
+    """
     with TemporaryDirectory(dir=equipment.home) as directory:
         if USER:
             shutil.chown(directory, USER)
@@ -132,11 +136,15 @@ def live(kind: Kind, life: object, equipment: Equipment) -> Outcome:
                     world.story.extend(world.explain())
         finally:
             log = world.end()
-    for server in equipment.servers.values():
-        server.clear()
-        log += server.new_log_lines()
-    if crashes := [line for line in log if CRASH.search(line)]:
-        finding = Finding(Verdict.CRASH, "\n".join([*crashes, finding.details] if finding else crashes))
+        for server in equipment.servers.values():
+            server.clear()
+            log += server.new_log_lines()
+        if crashes := [line for line in log if CRASH.search(line)]:
+            finding = Finding(Verdict.CRASH, "\n".join([*crashes, finding.details] if finding else crashes))
+        if finding and remains:
+            shutil.rmtree(remains, ignore_errors=True)
+            remains.parent.mkdir(parents=True, exist_ok=True)
+            run_program(["cp", "-a", directory, str(remains)])
     return Outcome(world, finding)
 
 
@@ -192,11 +200,15 @@ class Storm:
         found = [outcome.finding.verdict for outcome in outcomes if outcome.finding]
         return self.kind.passes(found, len(outcomes), self.options)
 
+    def remains(self, seed: int) -> Path | None:
+        """Returns where a failed life leaves its own servers. They may be the only evidence, if it does not repeat."""
+        return None if self.kind.template is not None or self.options.plant else REMAINS / f"{self.name}-{seed}"
+
     def run_seed(self, seed: int, life: object) -> Outcome:
         equipment = self.idle.get()
         try:
             start = time.monotonic()
-            outcome = live(self.kind, life, equipment)
+            outcome = live(self.kind, life, equipment, self.remains(seed))
             word = "PASS" if self.passes([outcome]) else "FAIL"
             remark = f"  {outcome.finding.verdict.value}" if outcome.finding else ""
             self.print(f"{word} [{time.monotonic() - start:8.3f}s] storm {self.name} seed {seed}{remark}")
@@ -213,6 +225,8 @@ class Storm:
             outcome = shrunk(outcome.world, finding, self.arguments.shrink)
         lines = [] if is_brief else [*outcome.world.story, ""]
         lines += [str(outcome.finding), "", f"To repeat it: {command_that_repeats(self.name, seed, self.options)}"]
+        if remains := self.remains(seed):
+            lines.append(f"The files and the log of its servers, before any shrinking: {remains}")
         text = textwrap.indent("\n".join(lines), "    ")
         self.print(f"seed {seed}: {finding.verdict.value}\n{text}\n")
 
