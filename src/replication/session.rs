@@ -373,7 +373,12 @@ impl PeerSession {
         if is_last {
             self.rested_ms = run::now_ms();
         }
-        if is_last || !was_withheld && self.server.withheld().is_some() || lacked_clock && !self.server.awaits_holds() {
+        let is_withheld = self.server.withheld().is_some();
+        if was_withheld && !is_withheld {
+            // This state ends the recorded error.
+            self.note.state = Some("connected");
+        }
+        if is_last || was_withheld != is_withheld || lacked_clock && !self.server.awaits_holds() {
             self.note(true)?;
         }
         Ok(bundle)

@@ -51,6 +51,8 @@ pub struct PeerConnection {
     pub has_new_hello: bool,
     /// True while somebody waits until everything is exchanged.
     is_awaited: bool,
+    /// True if events were withheld at the last check.
+    was_withheld: bool,
     /// True if everything was exchanged at the last check.
     is_quiet: bool,
     /// Time at which the idle session needs attention, in milliseconds since 1970.
@@ -98,6 +100,7 @@ impl PeerConnection {
             has_note: false,
             has_new_hello: false,
             is_awaited: false,
+            was_withheld: false,
             is_quiet: false,
             due_ms: None,
             settle: Settle::default(),
@@ -186,6 +189,7 @@ impl PeerConnection {
         self.session.news_here();
         self.session.news_there();
         self.session.report_now();
+        self.session.ask_about_gap();
         self.session.hurry();
     }
 
@@ -538,6 +542,9 @@ impl PeerConnection {
         if !holds_back {
             let holds = self.session.peer_has();
             let (is_awaited, withheld) = (self.is_awaited, self.session.withheld());
+            if core::mem::replace(&mut self.was_withheld, withheld.is_some()) && withheld.is_none() {
+                self.note_working();
+            }
             let note = self.noted();
             note.is_synced = refusal.is_none() && withheld.is_none();
             // Waiting does not help before the peer is updated.

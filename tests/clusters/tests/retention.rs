@@ -117,6 +117,42 @@ async fn site_behind_a_relay_that_has_dropped_events_waits_for_another_peer_or_i
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn lane_goes_on_when_another_peer_has_closed_its_gap_whoever_dials() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let (hub, gateway) = hub_and_gateway(&server, &server).await;
+    write(&gateway, "a", 202).await;
+    has(&hub, 202).await;
+    let older = hub.rows("SELECT b FROM gundb.export_bundle() b").await;
+    write(&gateway, "b", 1).await;
+    gateway.run(KEPT_BY_HUB).await;
+    has(&gateway, 1).await;
+    let (dialling, dialled) = (site(&server, "dialling").await, site(&server, "dialled").await);
+    dialling.run(&dial(&server, "gateway")).await;
+    gateway.run(&dial(&server, "dialled")).await;
+    for late in [&dialling, &dialled] {
+        until(late, &format!("SELECT {HEALTH} LIKE 'CRITICAL%readings%'")).await;
+    }
+    assert_eq!(dialling.value("SELECT gundb.sync_now('gateway')").await, "f");
+    // A session whose push got a refusal begins anew by itself. The next one has nothing to push.
+    dialling.run("SELECT gundb.pause_peer('gateway')").await;
+    until(&dialling, "SELECT bool_or(state = 'paused') FROM gundb.peer_status").await;
+    dialling.run("SELECT gundb.resume_peer('gateway')").await;
+    assert_eq!(dialling.value("SELECT gundb.sync_now('gateway')").await, "f");
+    assert_eq!(gateway.value("SELECT gundb.sync_now('dialled')").await, "f");
+    let import = async |late: &Session| {
+        for bundle in &older {
+            late.run(&format!("SELECT gundb.import_bundle('{}')", bundle[0])).await;
+        }
+    };
+    import(&dialled).await;
+    assert_eq!(gateway.value("SELECT gundb.sync_now('dialled')").await, "t");
+    has(&dialled, 203).await;
+    import(&dialling).await;
+    has(&dialling, 203).await;
+    until(&gateway, "SELECT count(*) = 0 FROM gundb.problem WHERE code = 'peer_refusal'").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn new_site_joins_without_old_events_but_with_their_orders_and_signatures() {
     let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
     let (hub, gateway) = hub_and_gateway(&server, &server).await;

@@ -164,7 +164,14 @@ impl Client {
     /// Notes that something was committed here.
     pub fn news_here(&mut self) {
         if let Some(session) = self.session_mut() {
-            session.sender.news();
+            session.news_here();
+        }
+    }
+
+    /// Asks the server end what it holds, if it had a gap.
+    pub(super) fn ask_about_gap(&mut self) {
+        if let Some(session) = self.session_mut() {
+            session.sender.ask_about_gap();
         }
     }
 

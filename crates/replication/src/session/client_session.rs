@@ -183,6 +183,11 @@ impl ClientSession {
         self.client.news_there();
     }
 
+    /// Asks the server end at once whether it has closed its gap, if it had one.
+    pub fn ask_about_gap(&mut self) {
+        self.client.ask_about_gap();
+    }
+
     /// Exchanges reports at once.
     pub fn report_now(&mut self) {
         self.reporting.is_wanted = true;

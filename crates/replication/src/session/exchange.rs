@@ -11,9 +11,11 @@ use crate::session::gathering::Gathering;
 use crate::session::has_come;
 use crate::session::receiver::{Check, LocalState, Receiver};
 use crate::session::sender::{GATHER_MS, HOLD_MS, Sender};
+use crate::signatures::Signatures;
 use gundb_core::bundle::{Bundle, SignedBundle};
+use gundb_core::hole::Hole;
 use gundb_core::sync::message::{Hello, Outcome, Receipt};
-use gundb_core::{Clock, LaneKey, Seq};
+use gundb_core::{Clock, Dot, LaneKey, Seq};
 
 /// Increase of the delay between pulls for news after each one that brought nothing.
 pub(super) const IDLE_STEP_MS: u64 = 5;
@@ -68,6 +70,10 @@ pub(super) struct Exchange {
     pull_at: Option<u64>,
     /// The server end has said in its last bundle that more events are to come.
     is_more_promised: bool,
+    /// The last missing event of each gap at which the server end stops a lane, by its last bundle.
+    gaps: Vec<Dot>,
+    /// True if a commit here may have closed one of these gaps.
+    may_have_closed_gap: bool,
     /// Time of the first refusal.
     refused_ms: Option<u64>,
     /// The refusal for which the session before ended.
@@ -97,9 +103,17 @@ impl Exchange {
             pulled_ms: 0,
             pull_at: None,
             is_more_promised: false,
+            gaps: Vec::new(),
+            may_have_closed_gap: false,
             refused_ms: None,
             refused_before,
         }
+    }
+
+    /// Notes that something was committed here.
+    pub(super) fn news_here(&mut self) {
+        self.sender.news();
+        self.may_have_closed_gap = !self.gaps.is_empty();
     }
 
     /// Takes the next page to push.
@@ -168,6 +182,8 @@ impl Exchange {
             Some(bundle) if bundle.is_announcement() => self.flowing = true,
             Some(bundle) => {
                 self.pulls.passed(&bundle, bundle.backlog, now_ms);
+                let holes = Signatures::decode_holes(&bundle.signatures);
+                self.gaps = holes.iter().filter(|hole| !hole.is_taken()).map(Hole::last).collect();
                 let asks = bundle.transactions.is_empty();
                 self.flowing = !asks;
                 self.is_more_promised = bundle.backlog > 0;
@@ -226,6 +242,13 @@ impl Exchange {
 
     /// Returns the receipt to send with a pull, if one is to be made now.
     pub(super) fn pull(&mut self, pulls: usize, now_ms: u64, local: &impl LocalState) -> Option<Option<Receipt>> {
+        if std::mem::take(&mut self.may_have_closed_gap) {
+            // The server end goes on with such a lane only once it is told.
+            let holds = local.clock();
+            if self.gaps.extract_if(.., |last| holds.covers(last)).count() > 0 {
+                self.pull_at = Some(now_ms);
+            }
+        }
         let is_due = self.pull_at.is_some_and(|at_ms| has_come(at_ms, HOLD_MS, now_ms));
         let owes = self.owed.is_some() && self.pull_at.is_none();
         let is_told = self.news && has_come(self.news_at(), IDLE_MS_MAX, now_ms);

@@ -34,6 +34,8 @@ pub const HOLD_MS: u64 = 250;
 /// Time after which a stream no longer counts as one that the receiver gets from another peer, unless more of its
 /// events come from there.
 pub const ELSEWHERE_MS: u64 = 5_000;
+/// Time after which a receiver with a gap is asked whether it has got the missing events elsewhere.
+const GAP_MS: u64 = 60_000;
 /// A seq that no lane reaches.
 const SEQ_MAX: u64 = i64::MAX as u64;
 
@@ -78,6 +80,8 @@ pub struct Sender {
     refusal: Option<Refused>,
     /// An event that is [withheld], as of the last page.
     withheld: Option<Dot>,
+    /// Time at which to ask what the receiver holds, while a lane stops at a hole.
+    ask_at: Option<u64>,
     /// Time of the receiver's last receipt.
     heard_ms: u64,
     /// Time at which events were held back, if any are.
@@ -139,6 +143,7 @@ impl Sender {
             requested: Clock::new(),
             refusal: None,
             withheld: None,
+            ask_at: None,
             heard_ms: 0,
             held_back_ms: None,
             asked: None,
@@ -151,6 +156,11 @@ impl Sender {
     /// Notes that there may be something new to read.
     pub fn news(&mut self) {
         self.news = true;
+    }
+
+    /// Asks the receiver at the next turn what it holds, if it had a gap.
+    pub(super) fn ask_about_gap(&mut self) {
+        self.ask_at = self.ask_at.and(Some(0));
     }
 
     /// Notes events that the receiver holds, since it sent them.
@@ -174,8 +184,9 @@ impl Sender {
             },
             None if self.news => self.next_query(now_ms),
             None => {
-                self.held_back_ms.take_if(|since| has_come(*since + HOLD_MS, HOLD_MS, now_ms))?;
-                return Some(Turn::Send(self.ask()));
+                let held_back = self.held_back_ms.take_if(|since| has_come(*since + HOLD_MS, HOLD_MS, now_ms));
+                let gap = self.ask_at.take_if(|at_ms| has_come(*at_ms, GAP_MS, now_ms));
+                return held_back.or(gap).map(|_| Turn::Send(self.ask()));
             }
         };
         self.news = false;
@@ -185,7 +196,7 @@ impl Sender {
 
     /// Returns when [`Sender::turn`] is to be called again though nothing happens.
     pub fn wakes_at(&self) -> Option<u64> {
-        self.held_back_ms.map(|since| since + HOLD_MS)
+        self.held_back_ms.map(|since| since + HOLD_MS).into_iter().chain(self.ask_at).min()
     }
 
     /// Returns whether there may be events that have not been read.
@@ -228,6 +239,7 @@ impl Sender {
                 let stopped =
                     holes.iter().find(|hole| !hole.is_taken()).map(|hole| Dot { seq: SEQ_MAX, ..hole.anchor });
                 self.withheld = withheld.or(stopped);
+                self.ask_at = stopped.and(self.ask_at.or(Some(now_ms + GAP_MS)));
                 self.news |= more;
                 self.held_back_ms = if held_back { self.held_back_ms.or(Some(now_ms)) } else { None };
                 let events = || transactions.iter().flat_map(|transaction| &transaction.events);

@@ -31,6 +31,20 @@ pub struct Signatures {
     pub holes: Vec<Hole>,
 }
 
+/// Returns the kind and the value of each entry, up to the first that is cut short.
+fn entries(mut bytes: &[u8]) -> impl Iterator<Item = (u8, &[u8])> {
+    std::iter::from_fn(move || {
+        let ([kind, length @ ..], rest) = bytes.split_first_chunk::<5>()?;
+        let value;
+        (value, bytes) = rest.split_at_checked(u32::from_be_bytes(*length) as usize)?;
+        Some((*kind, value))
+    })
+}
+
+fn holes(value: &[u8]) -> Vec<Hole> {
+    value.chunks(Hole::BYTES).filter_map(Hole::from_bytes).take(ENTRIES_MAX).collect()
+}
+
 impl Signatures {
     /// Returns the bytes for a bundle.
     pub fn encode(&self) -> Vec<u8> {
@@ -55,12 +69,10 @@ impl Signatures {
     }
 
     /// Reads the bytes of a bundle. Invalid entries are left out, as the sender could have left them out itself.
-    pub fn decode(mut bytes: &[u8]) -> Signatures {
+    pub fn decode(bytes: &[u8]) -> Signatures {
         let mut all = Signatures::default();
-        while let Some(([kind, length @ ..], rest)) = bytes.split_first_chunk::<5>()
-            && let Some((mut value, rest)) = rest.split_at_checked(u32::from_be_bytes(*length) as usize)
-        {
-            match *kind {
+        for (kind, mut value) in entries(bytes) {
+            match kind {
                 PROOFS => {
                     let room = ENTRIES_MAX - all.proofs.len();
                     all.proofs.extend(std::iter::from_fn(|| LaneProof::decode(&mut value)).take(room));
@@ -72,12 +84,16 @@ impl Signatures {
                     let sites = value.as_chunks().0.iter().take(ENTRIES_MAX);
                     all.definers = Some(sites.map(|site| SiteId(Uuid::from_bytes(*site))).collect());
                 }
-                HOLES => all.holes = value.chunks(Hole::BYTES).filter_map(Hole::from_bytes).take(ENTRIES_MAX).collect(),
+                HOLES => all.holes = holes(value),
                 _ => {}
             }
-            bytes = rest;
         }
         all
+    }
+
+    /// Reads only the holes from the bytes of a bundle.
+    pub(crate) fn decode_holes(bytes: &[u8]) -> Vec<Hole> {
+        entries(bytes).filter(|(kind, _)| *kind == HOLES).last().map(|(_, value)| holes(value)).unwrap_or_default()
     }
 
     /// Adds the signatures of another part of the same transaction.
