@@ -145,7 +145,8 @@ fn pending() -> Result<Finding> {
     if let Facts::Pending { entries, problem, ignored, .. } = &mut facts {
         // A lock that hides the ignored events must not hide a fork.
         let has_more_to_say = *entries > 0 || problem.is_some();
-        *ignored = if has_more_to_say { if_possible(view::ignored::summary)? } else { view::ignored::summary()? };
+        let summary = || view::ignored::summary(tracking::merge::slips::is_taken);
+        *ignored = if has_more_to_say { if_possible(summary)? } else { summary()? };
     }
     Ok(facts.judge(Tool::Sql))
 }

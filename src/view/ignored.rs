@@ -38,7 +38,7 @@ pub fn new_warnings(view: &ViewTable, found: Vec<Ignored>) -> Result<Vec<String>
 }
 
 fn is_reverted(view: &ViewTable, id: &Uuid) -> Result<bool> {
-    Ok(!counts(catalog::table_of(&view.record.stream)?, id, |_| true)?)
+    Ok(!counts(catalog::table_of(&view.record.stream)?, id, |_| Ok(true))?)
 }
 
 fn take(view: &ViewTable) -> Result<Vec<Ignored>> {
@@ -49,8 +49,9 @@ fn take(view: &ViewTable) -> Result<Vec<Ignored>> {
     found.take(&view.view, &catalog::table_label(view.relation)?, || catalog::type_schemas(&view.record.stream))
 }
 
-/// Returns the reasons why views and tracked tables ignore events that still count.
-pub fn summary() -> Result<Option<String>> {
+/// Returns the reasons why views and tracked tables ignore events that still count. `is_taken` judges an event of
+/// a table's stream again.
+pub fn summary(is_taken: impl Fn(&str, &Stored) -> Result<bool>) -> Result<Option<String>> {
     let mut messages = BTreeSet::new();
     for relation in catalog::ignoring_relations()? {
         let view = catalog::view_of_table(relation)?.map(ViewTable::read).transpose()?;
@@ -72,23 +73,23 @@ pub fn summary() -> Result<Option<String>> {
         };
         messages.extend(ignored::current_messages(catalog::ignored_notes(relation)?, |id| match &view {
             Some(view) => {
-                Ok(counts(table, id, |event| read(view, event).reverts().is_none())? && !take(view)?.is_empty())
+                Ok(counts(table, id, |event| Ok(read(view, event).reverts().is_none()))? && !take(view)?.is_empty())
             }
-            None => counts(table, id, |event| event.salt != NO_SALT),
+            None => counts(table, id, |event| Ok(event.salt != NO_SALT && !is_taken(&name, event)?)),
         })?);
     }
     Ok(ignored::summary(messages))
 }
 
 /// Returns true if a stream's table has an event with this id that is not reverted, and that `fits`.
-fn counts(table: Oid, id: &Uuid, fits: impl Fn(&Stored) -> bool) -> Result<bool> {
+fn counts(table: Oid, id: &Uuid, fits: impl Fn(&Stored) -> Result<bool>) -> Result<bool> {
     // SAFETY: the relation is the stream's open table.
     with_table(table, |relation| unsafe {
         let stream = stream::of_relation(relation)?;
         let mut is_found = false;
         if !Reverts::of_stream(relation, &stream, Visibility::Latest, |_| true)?.take_out(id)? {
             scan::walk(relation, EventScan::Id { index: stream.by_id, id: *id }, Visibility::Latest, |event| {
-                is_found |= fits(event);
+                is_found |= fits(event)?;
                 Ok(ControlFlow::Continue(()))
             })?;
         }

@@ -38,12 +38,12 @@ pub fn ignored_notes(relation: Oid) -> Result<Notes> {
 }
 
 /// Notes events that a relation ignores.
-pub fn note_ignored(relation: Oid, found: &[Ignored], is_reverted: impl FnMut(&Uuid) -> Result<bool>) -> Result<()> {
+pub fn note_ignored(relation: Oid, found: &[Ignored], is_doubtful: impl FnMut(&Uuid) -> Result<bool>) -> Result<()> {
     if found.is_empty() || !Feature::IgnoredEvents.is_installed() {
         return Ok(());
     }
     let statement = "INSERT INTO gundb.ignored_event (relation, message, id) VALUES ($1, $2, $3)";
-    for (message, id) in new_notes(&ignored_notes(relation)?, found, is_reverted)? {
+    for (message, id) in new_notes(&ignored_notes(relation)?, found, is_doubtful)? {
         Query::owner(Mode::Write)
             .run(statement, &[arg::oid(relation), arg::text(&message), arg::uuid(id.as_bytes())])?;
     }

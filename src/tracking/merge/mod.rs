@@ -35,7 +35,7 @@ mod numbers;
 mod own_values;
 mod queue;
 mod row;
-mod slips;
+pub mod slips;
 mod swap;
 mod target;
 mod twins;

@@ -30,14 +30,14 @@ pub struct Ignored {
 /// The notes of a relation: a message and an id for each event.
 pub type Notes = BTreeSet<(String, Uuid)>;
 
-/// Returns the notes to add to those of a relation.
+/// Returns the notes to add to those of a relation. An event for which `is_doubtful` holds, such as a reverted one, is
+/// noted only while there is room.
 pub fn new_notes<E>(
     noted: &Notes,
     found: &[Ignored],
-    mut is_reverted: impl FnMut(&Uuid) -> Result<bool, E>,
+    mut is_doubtful: impl FnMut(&Uuid) -> Result<bool, E>,
 ) -> Result<Notes, E> {
     let mut new = Notes::new();
-    // While there is room, reverted events are noted too, since a revert can be reverted.
     let all_fit = noted.len() + found.iter().map(|one| one.ids.len()).sum::<usize>() <= LISTED_MAX;
     for Ignored { message, ids, .. } in found {
         let further = (message.clone(), FURTHER_EVENTS);
@@ -47,7 +47,7 @@ pub fn new_notes<E>(
                 break;
             }
             let note = (message.clone(), *id);
-            if !noted.contains(&note) && (all_fit || note == further || !is_reverted(id)?) {
+            if !noted.contains(&note) && (all_fit || note == further || !is_doubtful(id)?) {
                 new.insert(if count < LISTED_MAX { note } else { further.clone() });
             }
         }

@@ -1,13 +1,14 @@
 //! Changes that no link takes, and the sites that say so.
 
 use super::Store;
-use super::scopes::{Firm, LINES, SALES, SCOPES};
+use super::scopes::{Firm, LINES, SALES, SCOPES, cut, heal};
 use super::world::{World, has};
 use crate::scripted::until;
-use crate::trust::until_says;
+use crate::trust::{dump, restore, until_says};
 use gundb_clusters::Session;
 use gundb_clusters::sites::url;
 use serde_json::{Value, json};
+use std::ops::RangeInclusive;
 use std::process::Command;
 use tempfile::TempDir;
 
@@ -118,6 +119,43 @@ async fn hub_and_shop_warn_of_a_tablet_whose_changes_end_at_the_shop() {
     north.run("SELECT gundb.drop_peer('hub'); UPDATE sale SET total = 0").await;
     tablet.says(&["sync", "--once"]);
     until_says(&north, "SELECT what_to_do FROM gundb.check_health('tables')", "Connect it to the hub again").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn restored_shop_stops_warning_of_a_tablets_changes_once_their_rows_have_come() {
+    const IGNORED: &str = "SELECT count(*) FROM gundb.problem WHERE code = 'events_ignored'";
+    let (firm, directory) = (Firm::new(SCOPES).await, TempDir::new().unwrap());
+    let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
+    let tablet = device(&directory, "tablet", &invite_at(&firm, "north", "tablet", &["--scope", "north"]).0);
+    let change = |keys: RangeInclusive<u32>| {
+        let line =
+            |key: u32| json!({"type": "Updated", "key": format!("sale/{key}"), "data": {"code": key.to_string()}});
+        let lines = String::from_iter(keys.map(|key| format!("{}\n", line(key))));
+        assert!(tablet.run(&["append", "scope/north", "--lines", "-"], &lines).status.success());
+        tablet.run(&["sync", "--once"], "");
+    };
+    let changed = "SELECT count(*) FROM tracked.\"scope/north\" WHERE type = 'Updated'";
+    cut(&north).await;
+    let (dumped, recovery) = (dump(&firm.server, "north"), north.value("SELECT gundb.recovery_code()").await);
+    hub.run("INSERT INTO sale SELECT n, 'north' FROM generate_series(1, 120) n").await;
+    heal(&north).await;
+    tablet.says(&["sync", "--once"]);
+    hub.run("DROP DATABASE north WITH (FORCE)").await;
+    hub.run("CREATE DATABASE north TEMPLATE template0").await;
+    restore(&firm.server, "north", &dumped);
+    let north = firm.server.connect("north").await;
+    north.run(&format!("SELECT gundb.join('{recovery}'); SELECT gundb.take_over()")).await;
+    // The first changes are noted one by one, and the others are too many for that.
+    for (keys, count) in [(1..=5, "5"), (6..=120, "120")] {
+        change(keys);
+        until_says(&north, changed, count).await;
+    }
+    assert_eq!([north.number("SELECT count(*) FROM sale").await, north.number(IGNORED).await], [1, 1]);
+    heal(&north).await;
+    until(&north, "SELECT count(code) = 120 FROM sale").await;
+    assert_eq!(north.number(IGNORED).await, 0);
+    change(121..=121);
+    until_says(&north, IGNORED, "1").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
