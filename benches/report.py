@@ -96,7 +96,7 @@ ROWS = [
     Row("…of one event, a view of three columns there", "catchup-view-gundb", "catchup-view-native", "logical replication", bar=1.0),
     Row("catching up, a round trip of 200 ms", "delayed-gundb", "delayed-none", "on loopback", bar=0.8),
     Row("visible there after commit, 200 a second, p50", "live-p50-gundb", "live-p50-native", "logical replication", " ms", at_most=True),
-    Row("visible there after commit, 200 a second, p99", "live-p99-gundb", "live-p99-native", "logical replication", " ms", most=25),
+    Row("visible there after commit, 200 a second, p99", "live-p99-gundb", "live-p99-native", "logical replication", " ms", most=25, at_most=True),
     Row("appends with a live peer, 8 clients", "local-live-gundb", "local-none-gundb", "no peer"),
     Row("appends with three peers that do not answer, 8 clients", "local-silent-gundb", "local-alone-gundb", "no peer", bar=0.97),
     Row("inserts with a live subscription, 8 clients", "local-live-native", "local-none-native", "no subscription"),
