@@ -29,7 +29,7 @@ fi
 if printf '%s\n' 0.5.0 "$release" | sort --check=quiet --version-sort; then
     export GUNDB_PREVIOUS_HAS_SCOPES=1 GUNDB_PREVIOUS_HAS_EXPRESSIONS=1
 else
-    set -- "$@" --skip change_scopes --skip between_scopes --skip follows_an_author
+    set -- "$@" --skip change_scopes --skip between_scopes --skip follows_an_author --skip restored_sequence
 fi
 export GUNDB_PACKAGES=--workspace
 cargo test $GUNDB_PACKAGES --test clusters -- --ignored "$@"

@@ -498,6 +498,39 @@ async fn sites_of_both_versions_show_the_same_rows_after_each_move_between_scope
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs the last release: make test-mixed"]
+async fn old_peer_returns_how_far_a_restored_sequence_had_counted() {
+    use crate::trust::{dump, restore};
+    const TABLE: &str = "CREATE SEQUENCE receipt_no; CREATE TABLE sale (id int PRIMARY KEY)";
+    const IS_MARKED: &str = "SELECT count(*) > 0 FROM gundb.definition WHERE type = 'SequenceReached'";
+    let ((server, hub, at_hub), old) = (hub(&Postgres::fifteen()).await, Cluster::start(&Postgres::previous(), &[]));
+    hub.run(&format!(r#"{TABLE}; SELECT gundb.track_schema(options => '{{"*": {{"sequences": ["receipt_no"]}}}}')"#))
+        .await;
+    let shop = old.database("shop").await;
+    shop.run(&format!("{TABLE}; SELECT gundb.set_site_name('shop'), gundb.add_peer('hub', '{at_hub}')")).await;
+    until(&shop, "SELECT gundb.sync_now('hub')").await;
+    shop.run("SELECT gundb.track_schema(begins => false)").await;
+    until(&shop, "SELECT gundb.sync_now('hub')").await;
+    let (dumped, recovery) = (dump(&server, "hub"), hub.value("SELECT gundb.recovery_code()").await);
+    let last = hub.number("SELECT max(nextval('receipt_no')) FROM generate_series(1, 30000)").await;
+    // A new definition wakes the worker, which would otherwise look within a minute.
+    hub.run("SELECT gundb.create_stream('notes')").await;
+    until(&shop, IS_MARKED).await;
+    let unwell = r#"SELECT count(*) FROM gundb.health WHERE "check" IN ('tables', 'pending') AND status <> 'OK'"#;
+    until(&shop, &format!("SELECT ({unwell}) = 0")).await;
+
+    shop.run("SELECT gundb.pause_peer('hub')").await;
+    let admin = server.connect("postgres").await;
+    admin.run("DROP DATABASE hub WITH (FORCE)").await;
+    admin.run("CREATE DATABASE hub TEMPLATE template0").await;
+    restore(&server, "hub", &dumped);
+    let hub = server.connect("hub").await;
+    hub.run(&format!("SELECT gundb.join('{recovery}')")).await;
+    shop.run("SELECT gundb.resume_peer('hub')").await;
+    until(&hub, &format!("SELECT last_value > {last} FROM receipt_no")).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs the last release: make test-mixed"]
 async fn site_of_either_version_follows_an_author_of_the_other() {
     use crate::scripted::until;
     use crate::trust::until_says;

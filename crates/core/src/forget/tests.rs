@@ -88,6 +88,25 @@ fn no_order_changes_what_a_revert_reverts() {
 }
 
 #[test]
+fn third_site_vouches_for_a_key_only_with_a_trusted_order_that_arrives_within_a_day_of_the_first() {
+    let vouches = |after_ms: u64, is_trusted: bool| {
+        let record = |number: u128, since_ms: u64, is_trusted: bool| {
+            let (id, request) = (Uuid::from_u128(number), Uuid::from_u128(1));
+            let dot = Dot { site: SiteId(id), ..visit().dot };
+            let notes = serde_json::json!({
+                "id": id, "request": request, "dot": dot.to_string(), "hlc": Hlc::MIN.to_string(), "is_by_key": true,
+                "keep": [], "since_ms": since_ms, "is_trusted": is_trusted, "progress": Progress::Waiting,
+                "is_settled": true, "is_destroyed": false,
+            });
+            serde_json::from_str::<Record>(&notes.to_string()).unwrap()
+        };
+        let third = record(2, DAY_MS + after_ms, is_trusted);
+        requests(vec![record(1, DAY_MS, true), third.clone()])[0].vouches_after_absence(&third)
+    };
+    assert_eq!([vouches(DAY_MS - 1, true), vouches(DAY_MS, true), vouches(0, false)], [true, false, false]);
+}
+
+#[test]
 fn large_order_is_split_into_parts_of_one_request() {
     let events = (0..2_500).map(|id| (Uuid::from_u128(id), Content::default())).collect();
     let (order, request) = (Order { events, ..Order::default() }, Uuid::max());

@@ -164,6 +164,21 @@ async fn move_arrives_whole_and_a_withdrawn_scope_can_be_dropped() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn row_that_has_moved_out_of_a_withdrawn_scope_shows_once_that_is_dropped() {
+    let firm = Firm::new(SCOPES).await;
+    let (hub, both) = (&firm.hub, firm.shop("district", "north,south").await);
+    hub.run("SELECT gundb.grant_scope('district', 'south', withdraw => true)").await;
+    until_says(&both, PROBLEMS, "No peer sends scope/south").await;
+    hub.run("UPDATE sale SET shop = 'north', total = 2 WHERE id = 'secret'").await;
+    until(&both, "SELECT count(*) > 0 FROM gundb.pending").await;
+    assert_eq!(both.value(SALES).await, "[n:north:1 secret:south:1]");
+    both.run("SELECT gundb.drop_stream('scope/south')").await;
+    until_says(&both, SALES, "[n:north:1 secret:north:2]").await;
+    until_says(&both, LINES, "[n:north secret line:north]").await;
+    until(&both, "SELECT count(*) = 0 FROM gundb.pending").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn withdrawn_scope_can_be_dropped_after_a_recall() {
     let firm = Firm::new(SCOPES).await;
     let (hub, both) = (&firm.hub, firm.shop("district", "north,south").await);
