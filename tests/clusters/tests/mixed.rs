@@ -502,7 +502,8 @@ async fn old_peer_returns_how_far_a_restored_sequence_had_counted() {
     use crate::trust::{dump, restore};
     const TABLE: &str = "CREATE SEQUENCE receipt_no; CREATE TABLE sale (id int PRIMARY KEY)";
     const IS_MARKED: &str = "SELECT count(*) > 0 FROM gundb.definition WHERE type = 'SequenceReached'";
-    let ((server, hub, at_hub), old) = (hub(&Postgres::fifteen()).await, Cluster::start(&Postgres::previous(), &[]));
+    let (server, hub, at_hub) = hub(&Postgres::fifteen()).await;
+    let old = Cluster::start(&Postgres::previous(), &[]);
     hub.run(&format!(r#"{TABLE}; SELECT gundb.track_schema(options => '{{"*": {{"sequences": ["receipt_no"]}}}}')"#))
         .await;
     let shop = old.database("shop").await;
@@ -510,7 +511,8 @@ async fn old_peer_returns_how_far_a_restored_sequence_had_counted() {
     until(&shop, "SELECT gundb.sync_now('hub')").await;
     shop.run("SELECT gundb.track_schema(begins => false)").await;
     until(&shop, "SELECT gundb.sync_now('hub')").await;
-    let (dumped, recovery) = (dump(&server, "hub"), hub.value("SELECT gundb.recovery_code()").await);
+    let dumped = dump(&server, "hub");
+    let recovery = hub.value("SELECT gundb.recovery_code()").await;
     let last = hub.number("SELECT max(nextval('receipt_no')) FROM generate_series(1, 30000)").await;
     // A new definition wakes the worker, which would otherwise look within a minute.
     hub.run("SELECT gundb.create_stream('notes')").await;

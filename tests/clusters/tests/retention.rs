@@ -126,7 +126,8 @@ async fn lane_goes_on_when_another_peer_has_closed_its_gap_whoever_dials() {
     write(&gateway, "b", 1).await;
     gateway.run(KEPT_BY_HUB).await;
     has(&gateway, 1).await;
-    let (dialling, dialled) = (site(&server, "dialling").await, site(&server, "dialled").await);
+    let dialling = site(&server, "dialling").await;
+    let dialled = site(&server, "dialled").await;
     dialling.run(&dial(&server, "gateway")).await;
     gateway.run(&dial(&server, "dialled")).await;
     for late in [&dialling, &dialled] {

@@ -91,7 +91,8 @@ fn no_order_changes_what_a_revert_reverts() {
 fn third_site_vouches_for_a_key_only_with_a_trusted_order_that_arrives_within_a_day_of_the_first() {
     let vouches = |after_ms: u64, is_trusted: bool| {
         let record = |number: u128, since_ms: u64, is_trusted: bool| {
-            let (id, request) = (Uuid::from_u128(number), Uuid::from_u128(1));
+            let id = Uuid::from_u128(number);
+            let request = Uuid::from_u128(1);
             let dot = Dot { site: SiteId(id), ..visit().dot };
             let notes = serde_json::json!({
                 "id": id, "request": request, "dot": dot.to_string(), "hlc": Hlc::MIN.to_string(), "is_by_key": true,

@@ -124,8 +124,10 @@ async fn hub_and_shop_warn_of_a_tablet_whose_changes_end_at_the_shop() {
 #[tokio::test(flavor = "multi_thread")]
 async fn restored_shop_stops_warning_of_a_tablets_changes_once_their_rows_have_come() {
     const IGNORED: &str = "SELECT count(*) FROM gundb.problem WHERE code = 'events_ignored'";
-    let (firm, directory) = (Firm::new(SCOPES).await, TempDir::new().unwrap());
-    let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
+    let firm = Firm::new(SCOPES).await;
+    let hub = &firm.hub;
+    let north = firm.shop("north", "north").await;
+    let directory = TempDir::new().unwrap();
     let tablet = device(&directory, "tablet", &invite_at(&firm, "north", "tablet", &["--scope", "north"]).0);
     let change = |keys: RangeInclusive<u32>| {
         let line =
@@ -136,7 +138,8 @@ async fn restored_shop_stops_warning_of_a_tablets_changes_once_their_rows_have_c
     };
     let changed = "SELECT count(*) FROM tracked.\"scope/north\" WHERE type = 'Updated'";
     cut(&north).await;
-    let (dumped, recovery) = (dump(&firm.server, "north"), north.value("SELECT gundb.recovery_code()").await);
+    let dumped = dump(&firm.server, "north");
+    let recovery = north.value("SELECT gundb.recovery_code()").await;
     hub.run("INSERT INTO sale SELECT n, 'north' FROM generate_series(1, 120) n").await;
     heal(&north).await;
     tablet.says(&["sync", "--once"]);

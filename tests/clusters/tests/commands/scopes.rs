@@ -166,7 +166,8 @@ async fn move_arrives_whole_and_a_withdrawn_scope_can_be_dropped() {
 #[tokio::test(flavor = "multi_thread")]
 async fn row_that_has_moved_out_of_a_withdrawn_scope_shows_once_that_is_dropped() {
     let firm = Firm::new(SCOPES).await;
-    let (hub, both) = (&firm.hub, firm.shop("district", "north,south").await);
+    let hub = &firm.hub;
+    let both = firm.shop("district", "north,south").await;
     hub.run("SELECT gundb.grant_scope('district', 'south', withdraw => true)").await;
     until_says(&both, PROBLEMS, "No peer sends scope/south").await;
     hub.run("UPDATE sale SET shop = 'north', total = 2 WHERE id = 'secret'").await;
