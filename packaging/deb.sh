@@ -13,7 +13,9 @@ umask 022
 pg_config=${1:-pg_config} profile=${2:-release} made=${3:-target/deb} only=${4-}
 version=$(sed -nE "s/^default_version = '(.*)'/\1/p" gundb.control)-1
 architecture=$(dpkg --print-architecture)
-major=$("$pg_config" --version | sed -E 's/^PostgreSQL ([0-9]+).*/\1/')
+# The headers of a minor release can call functions that earlier ones lack, and such a server would not start.
+postgres_min=$("$pg_config" --version | sed -E 's/^PostgreSQL ([0-9.]+).*/\1/')
+major=${postgres_min%%.*}
 readonly maintainer="${DEBFULLNAME:-The gundb authors} <${DEBEMAIL:-gundb@localhost}>"
 # Files of one commit are of one time, whoever packs them. (Not exported: cargo would build anew what it has built without.)
 when=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
@@ -87,7 +89,7 @@ pack_server() {
     mkdir -p "$server/usr/share/doc/postgresql-$major-gundb" "$server/DEBIAN"
     crates gundb --no-default-features --features "pg$major" | gzip -9n >"$server/usr/share/doc/postgresql-$major-gundb/crates.gz"
     pack "$server" "postgresql-$major-gundb" <<CONTROL
-Depends: postgresql-$major, $(libraries "debian/postgresql-$major-gundb/usr/lib/postgresql/$major/lib/gundb.so")
+Depends: postgresql-$major (>= $postgres_min~), $(libraries "debian/postgresql-$major-gundb/usr/lib/postgresql/$major/lib/gundb.so")
 Description: event sourcing in PostgreSQL that is always locally writable
  gundb makes streams of events tables, maintains views of them in the
  transaction that appends, and lets sites bring each other their events:

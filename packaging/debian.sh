@@ -8,6 +8,12 @@ debian_mirror() {
     echo "${mirror:?apt knows no mirror of Debian: run apt-get update, or set GUNDB_MIRROR}"
 }
 
+# debian_security SUITE: prints the source of a Debian release's security updates, if this machine has one.
+debian_security() {
+    # shellcheck disable=SC2016 # apt fills it in
+    apt-get indextargets --format 'deb $(REPO_URI) $(CODENAME) main' "Codename: $1-security" | sed -n 1p
+}
+
 # debian_suite MAJOR: prints the Debian release that carries this PostgreSQL.
 debian_suite() {
     case $1 in

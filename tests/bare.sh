@@ -22,13 +22,15 @@ bare_make() {
         echo "making a bare Debian: $bare_tar"
         # The mirror is this machine's, and so is the choice whether its lists may be old, as those of a snapshot are.
         options="Acquire::Languages \"none\"; $(apt-config dump Acquire::Check-Valid-Until)"
+        # Its PostgreSQL must be as new as the one that the extension is built against.
+        mapfile -t security < <(debian_security "$bare_suite")
         # shellcheck disable=SC2016 # it is mmdebstrap who fills in $1
         mmdebstrap --mode=root --variant=minbase --format=tar --quiet --skip=cleanup/apt --aptopt="$options" \
             --customize-hook='echo force-unsafe-io >"$1/etc/dpkg/dpkg.cfg.d/test"' \
             --customize-hook='chroot "$1" apt-get clean' \
             --customize-hook='chroot "$1" apt-get install --yes -qq --download-only --no-install-recommends \
                 ca-certificates man-db "postgresql-$GUNDB_MAJOR" >/dev/null' \
-            "$bare_suite" "$bare_tar.new" "$(debian_mirror)" &&
+            "$bare_suite" "$bare_tar.new" "$(debian_mirror)" "${security[@]}" &&
             mv "$bare_tar.new" "$bare_tar"
     ) 9>target/bare/lock
 }

@@ -57,6 +57,7 @@ fi
 unshare --mount --pid --net --ipc --uts --fork --kill-child bash -c 'mount -t proc proc "$0/proc" && exec chroot "$0" /bin/bash -s' $root <<'INSIDE'
 set -euo pipefail
 export PATH=/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C.UTF-8 DEBIAN_FRONTEND=noninteractive PGOPTIONS='-c client_min_messages=warning'
+trap 'echo "failed: $BASH_COMMAND" >&2' ERR
 cd /tmp
 install() { apt-get install --yes -qq --no-install-recommends "$@" >/tmp/apt.log 2>&1 </dev/null || { tail -n 20 /tmp/apt.log; exit 1; }; }
 # Lists all files except those of running programs, apt, dpkg and servers.
@@ -77,7 +78,7 @@ echo "--- install"
 install ./*.deb
 dpkg-query -W -f '${Package} ${Version} ${Status}\n' gundb postgresql-$GUNDB_MAJOR-gundb
 said=$(sql -c 'CREATE EXTENSION gundb' 2>&1) && { echo "the extension was made without being loaded"; exit 1; }
-grep -q shared_preload_libraries <<<"$said"
+grep -q shared_preload_libraries <<<"$said" || { echo "$said"; exit 1; }
 sql -c "ALTER SYSTEM SET shared_preload_libraries = 'gundb'"
 pg_ctlcluster $GUNDB_MAJOR main restart
 sql -c 'CREATE EXTENSION gundb' -c "SELECT gundb.set_site_name('shore')" -c "SELECT gundb.create_stream('orders')" \
