@@ -5,10 +5,11 @@ use crate::sites::{Site, clock, set_time, some, two};
 use gundb_core::apply::Problem;
 use gundb_core::bundle::From;
 use gundb_core::definitions::STREAM_DECLARED;
+use gundb_core::hole::{Cause, Hole};
 use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::{Accept, Hello, Mismatch, Outcome};
 use gundb_core::*;
-use gundb_replication::replication_set::Query;
+use gundb_replication::replication_set::{Page, Query};
 use gundb_replication::session::client::RETRY_MS;
 use gundb_replication::session::sender::{Sender, Turn};
 
@@ -466,4 +467,31 @@ fn incompatible_versions_are_reported() {
 
 fn message(hello: &gundb_core::sync::message::Hello, protocol: (u32, u32)) -> gundb_core::sync::message::Hello {
     gundb_core::sync::message::Hello { protocol, ..hello.clone() }
+}
+
+#[test]
+fn sender_asks_once_a_minute_what_a_receiver_with_a_gap_holds() {
+    let mut sites = two();
+    let written = sites[0].writes(&[("s", 0), ("s", 0)]);
+    let hole = Hole { first: 1, anchor: written[1], hlc: Hlc::MIN, chain: Chain([0; 16]), cause: Cause::Missing };
+    let mut direction = Direction::new(&sites[0], &sites[1]);
+    for (since_ms, found) in [(0, &[hole][..]), (60_000, &[hole]), (120_000, &[])] {
+        let Some(Turn::Read(query)) = direction.sender.turn(since_ms) else { panic!("no read at {since_ms}") };
+        // The receiver's store is empty, and so is a page of it.
+        let mut page = sites[1].read(&query);
+        if let Page::Transactions { holes, .. } = &mut page {
+            holes.extend(found);
+        }
+        assert_eq!(direction.sender.page(page, since_ms), None);
+        let due_ms = since_ms + 60_000;
+        assert_eq!(direction.sender.wakes_at(), found.first().map(|_| due_ms));
+        assert_eq!(direction.sender.turn(due_ms - 1), None);
+        let Some(Turn::Send(question)) = direction.sender.turn(due_ms) else {
+            assert_eq!(found, []);
+            continue;
+        };
+        let receipt = direction.receives(&mut sites[1], question);
+        direction.sender.receipt(&receipt, due_ms);
+    }
+    assert_eq!(direction.sender.withheld(), None);
 }
