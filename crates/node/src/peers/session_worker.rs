@@ -155,6 +155,7 @@ impl Peer {
                 self.session.news_here();
                 self.session.news_there();
                 self.session.report_now();
+                self.session.ask_about_gap();
                 self.session.hurry();
                 self.confirmation.hurry();
                 if self.connection.is_none() {
