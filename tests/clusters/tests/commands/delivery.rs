@@ -3,7 +3,7 @@
 use super::Store;
 use super::scopes::{Firm, LINES, SALES, SCOPES, cut, heal};
 use super::world::{World, has};
-use crate::scripted::until;
+use crate::scripted::{eventually, until};
 use crate::trust::{dump, restore, until_says};
 use gundb_clusters::Session;
 use gundb_clusters::sites::url;
@@ -129,14 +129,20 @@ async fn restored_shop_stops_warning_of_a_tablets_changes_once_their_rows_have_c
     let north = firm.shop("north", "north").await;
     let directory = TempDir::new().unwrap();
     let tablet = device(&directory, "tablet", &invite_at(&firm, "north", "tablet", &["--scope", "north"]).0);
-    let change = |keys: RangeInclusive<u32>| {
+    let change = async |north: &Session, keys: RangeInclusive<u32>| {
+        let count = i64::from(*keys.end());
         let line =
             |key: u32| json!({"type": "Updated", "key": format!("sale/{key}"), "data": {"code": key.to_string()}});
         let lines = String::from_iter(keys.map(|key| format!("{}\n", line(key))));
         assert!(tablet.run(&["append", "scope/north", "--lines", "-"], &lines).status.success());
-        tablet.run(&["sync", "--once"], "");
+        // A site that has just been restored may end the first session.
+        eventually(async || {
+            let (_, said) = tells(&tablet, &["sync", "--once"]);
+            let changed = r#"SELECT count(*) FROM tracked."scope/north" WHERE type = 'Updated'"#;
+            (north.number(changed).await != count).then_some(said)
+        })
+        .await;
     };
-    let changed = "SELECT count(*) FROM tracked.\"scope/north\" WHERE type = 'Updated'";
     cut(&north).await;
     let dumped = dump(&firm.server, "north");
     let recovery = north.value("SELECT gundb.recovery_code()").await;
@@ -149,15 +155,13 @@ async fn restored_shop_stops_warning_of_a_tablets_changes_once_their_rows_have_c
     let north = firm.server.connect("north").await;
     north.run(&format!("SELECT gundb.join('{recovery}'); SELECT gundb.take_over()")).await;
     // The first changes are noted one by one, and the others are too many for that.
-    for (keys, count) in [(1..=5, "5"), (6..=120, "120")] {
-        change(keys);
-        until_says(&north, changed, count).await;
-    }
+    change(&north, 1..=5).await;
+    change(&north, 6..=120).await;
     assert_eq!([north.number("SELECT count(*) FROM sale").await, north.number(IGNORED).await], [1, 1]);
     heal(&north).await;
     until(&north, "SELECT count(code) = 120 FROM sale").await;
     assert_eq!(north.number(IGNORED).await, 0);
-    change(121..=121);
+    change(&north, 121..=121).await;
     until_says(&north, IGNORED, "1").await;
 }
 
