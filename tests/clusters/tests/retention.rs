@@ -1,8 +1,16 @@
 //! Retention between PostgreSQL sites, with a window of one second.
 
+use crate::exchange::bytes;
+use crate::nodes::{PATIENCE, free_port, start, stop, token};
 use crate::scripted::until;
+use crate::served::listens;
+use gundb_clusters::daemon::Daemon;
 use gundb_clusters::sites::url;
-use gundb_clusters::{Cluster, Postgres, Session, Stop};
+use gundb_clusters::{Cluster, Postgres, Session, Stop, polling};
+use gundb_core::Clock;
+use gundb_node::site::Task;
+use gundb_replication::session::client::RETRY_MS;
+use std::time::{Duration, Instant};
 
 pub const SETTINGS: [(&str, &str); 2] = [("gundb.reconnect_max", "1"), ("max_worker_processes", "16")];
 pub const HEALTH: &str = "(SELECT status || ' ' || message FROM gundb.check_health('retention'))";
@@ -116,16 +124,22 @@ async fn site_behind_a_relay_that_has_dropped_events_waits_for_another_peer_or_i
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn lane_goes_on_when_another_peer_has_closed_its_gap_whoever_dials() {
-    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
-    let (hub, gateway) = hub_and_gateway(&server, &server).await;
+/// Returns a site that holds only the last of its 203 readings, and the bundles with the others.
+async fn gateway_and_dropped_events(server: &Cluster) -> (Session, Vec<String>) {
+    let (hub, gateway) = hub_and_gateway(server, server).await;
     write(&gateway, "a", 202).await;
     has(&hub, 202).await;
-    let older = hub.rows("SELECT b FROM gundb.export_bundle() b").await;
+    let older = hub.rows("SELECT b FROM gundb.export_bundle() b").await.concat();
     write(&gateway, "b", 1).await;
     gateway.run(KEPT_BY_HUB).await;
     has(&gateway, 1).await;
+    (gateway, older)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lane_goes_on_when_another_peer_has_closed_its_gap_whoever_dials() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let (gateway, older) = gateway_and_dropped_events(&server).await;
     let dialling = site(&server, "dialling").await;
     let dialled = site(&server, "dialled").await;
     dialling.run(&dial(&server, "gateway")).await;
@@ -142,7 +156,7 @@ async fn lane_goes_on_when_another_peer_has_closed_its_gap_whoever_dials() {
     assert_eq!(gateway.value("SELECT gundb.sync_now('dialled')").await, "f");
     let import = async |late: &Session| {
         for bundle in &older {
-            late.run(&format!("SELECT gundb.import_bundle('{}')", bundle[0])).await;
+            late.run(&format!("SELECT gundb.import_bundle('{bundle}')")).await;
         }
     };
     import(&dialled).await;
@@ -151,6 +165,37 @@ async fn lane_goes_on_when_another_peer_has_closed_its_gap_whoever_dials() {
     import(&dialling).await;
     has(&dialling, 203).await;
     until(&gateway, "SELECT count(*) = 0 FROM gundb.problem WHERE code = 'peer_refusal'").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lane_to_a_served_peer_goes_on_when_a_bundle_has_closed_its_gap() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let (gateway, older) = gateway_and_dropped_events(&server).await;
+    let directory = tempfile::tempdir().expect("a directory");
+    let (token, port) = (token(directory.path(), "gateway"), free_port());
+    let boat = start(directory.path(), "boat", listens(port, "gateway", &token)).await;
+    let _daemon = Daemon::start(&url(server.home(), "postgres", "gateway"), &[]);
+    let way = format!("grpc://127.0.0.1:{port}?tokenfile={}", token.display());
+    gateway.run(&format!("SELECT gundb.add_peer('boat', '{way}')")).await;
+    let refusals = "(SELECT count(*) FROM gundb.problem WHERE code = 'peer_refusal')";
+    until(&gateway, &format!("SELECT {refusals} = 1")).await;
+    // A session whose push got a refusal begins anew by itself. The next one has nothing to push.
+    for (call, state) in [("pause_peer", "paused"), ("resume_peer", "connected")] {
+        gateway.run(&format!("SELECT gundb.{call}('boat')")).await;
+        until(&gateway, &format!("SELECT state = '{state}' FROM gundb.peer_status WHERE peer = 'boat'")).await;
+    }
+    assert_eq!(gateway.value("SELECT gundb.sync_now('boat', '3 s')").await, "f");
+    for bundle in &older {
+        let _: serde_json::Value =
+            Task::Import { sender: None, bundle: bytes(bundle) }.run(&*boat.edge).expect("an import");
+    }
+    let begun = Instant::now();
+    while boat.edge.read_stream("readings", &Clock::new(), 1000).expect("readings").events.len() < 203 {
+        assert!(begun.elapsed() < Duration::from_millis(RETRY_MS) + PATIENCE);
+        polling::pause(begun).await;
+    }
+    until(&gateway, &format!("SELECT {refusals} = 0")).await;
+    stop([boat]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

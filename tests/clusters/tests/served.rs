@@ -36,7 +36,7 @@ fn store(cluster: &Cluster, name: &str) -> String {
 }
 
 /// Returns the configuration of a node that accepts connections from a site with a token.
-fn listens(port: u16, name: &str, token: &Path) -> String {
+pub fn listens(port: u16, name: &str, token: &Path) -> String {
     format!(
         "[listen]\naddress = \"127.0.0.1:{port}\"\n[[grant]]\nname = \"{name}\"\ntoken_file = \"{}\"\naccept = \"any\"\n",
         token.display()

@@ -17,6 +17,7 @@ use crate::session::gathering::Gathering;
 use crate::session::has_come;
 use crate::session::progress::Progress;
 use crate::session::sender::HOLD_MS;
+use crate::signatures::Signatures;
 use gundb_core::Clock;
 use gundb_core::bundle::{
     Frame, Kind, WireError, WireLimits, decode_receipt, decode_signed_bundle, encode_receipt, encode_reports,
@@ -101,6 +102,9 @@ struct Direction {
     progress: Progress,
     /// The events of this session's bundles.
     carried: Clock,
+    /// Time at which an idle session begins anew, since the last bundle has named a gap. Only a new hello or a receipt
+    /// tells the sender that another peer has closed it.
+    gap_retry_at: Option<u64>,
 }
 
 impl Bridge {
@@ -230,9 +234,9 @@ impl Bridge {
         self.refusal.as_ref()
     }
 
-    /// Returns whether the session is to begin anew, so that refused events are offered again.
+    /// Returns whether the session is to begin anew, so that refused events, and those behind a gap, are offered again.
     pub fn is_to_retry(&self, now_ms: u64) -> bool {
-        self.retry_at.is_some_and(|at_ms| has_come(at_ms, RETRY_MS, now_ms))
+        self.retry_times().any(|at_ms| has_come(at_ms, RETRY_MS, now_ms))
     }
 
     /// Returns when to call [`Bridge::poll`] again though nothing happens. Times that have passed are left out: what
@@ -240,7 +244,12 @@ impl Bridge {
     pub fn wakes_at(&self, now_ms: u64) -> Option<u64> {
         let moments = [&self.from_here, &self.from_there].into_iter().flat_map(|direction| direction.moments(now_ms));
         let reports_at = if let Reporting::Due(at_ms) = self.reporting { Some(at_ms) } else { None };
-        moments.chain(self.retry_at).chain(reports_at).filter(|at_ms| *at_ms > now_ms).min()
+        moments.chain(self.retry_times()).chain(reports_at).filter(|at_ms| *at_ms > now_ms).min()
+    }
+
+    fn retry_times(&self) -> impl Iterator<Item = u64> {
+        let for_gaps = [self.from_here.gap_retry_at, self.from_there.gap_retry_at].into_iter().flatten();
+        self.retry_at.into_iter().chain(for_gaps.filter(|_| self.is_quiet()))
     }
 
     fn from(&mut self, end: End) -> &mut Direction {
@@ -266,6 +275,7 @@ impl Direction {
             gathering: Gathering::default(),
             progress: Progress::default(),
             carried: Clock::new(),
+            gap_retry_at: None,
         }
     }
 
@@ -316,6 +326,8 @@ impl Direction {
                 self.flowing = true;
                 return;
             }
+            let has_gap = Signatures::decode_holes(&bundle.signatures).iter().any(|hole| !hole.is_taken());
+            self.gap_retry_at = has_gap.then_some(now_ms + RETRY_MS);
             self.progress.pushed(bundle);
             self.carried.extend(bundle.transactions.iter().flat_map(|one| &one.events).map(|event| event.dot));
             self.gathering.passed(bundle, bundle.backlog, now_ms);
