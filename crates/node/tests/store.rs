@@ -140,6 +140,23 @@ fn reader_sees_new_writes_and_a_second_writer_is_rejected() {
 }
 
 #[test]
+fn first_reader_after_a_crash_keeps_no_writer_out() {
+    let directory = tempdir().unwrap();
+    let edge = create(directory.path(), "boat");
+    edge.create_stream("s", false).unwrap();
+    // The file of an open store is what a crash leaves.
+    let crashed = tempdir().unwrap();
+    for name in ["gundb.redb", "secret.key"] {
+        std::fs::copy(directory.path().join(name), crashed.path().join(name)).unwrap();
+    }
+    let reader = Edge::open_to_read(crashed.path(), Options::default()).unwrap();
+    let writer = Edge::open(crashed.path(), Options::default()).unwrap();
+    writer.append_one(event("s", "A", "k", "{}")).unwrap();
+    reader.renew().unwrap();
+    assert_eq!(reader.read_stream("s", &Clock::new(), 10).unwrap().events.len(), 1);
+}
+
+#[test]
 fn sixty_four_writers_share_commits_and_lanes_have_no_gaps() {
     let directory = tempdir().unwrap();
     let edge = create(directory.path(), "boat");

@@ -261,9 +261,10 @@ impl Edge {
     }
 
     /// Opens a store for reading, also while another process writes to it. If no process writes and a crash left the
-    /// file to be repaired, opens it for writing instead.
+    /// file to be repaired, repairs it first.
     pub fn open_to_read(directory: &Path, options: Options) -> Result<Edge> {
         let begun = std::time::Instant::now();
+        let mut was_opened = false;
         loop {
             // While another process opens the store, its file looks for a moment as after a crash.
             match Edge::try_to_read(directory, options)? {
@@ -272,6 +273,8 @@ impl Edge {
                     Err(busy) if busy.kind == Kind::Busy && begun.elapsed() < OPENING_MAX => {
                         std::thread::sleep(OPENING_MAX / 200)
                     }
+                    // A reader must not keep writers out. It does so only if closing fails, as on a full disk.
+                    Ok(repaired) if !std::mem::replace(&mut was_opened, true) => drop(repaired),
                     opened => return opened,
                 },
             }
