@@ -3,6 +3,7 @@
 //! Invariant: a database runs exactly the text that was shown. An edge store does what the command that was shown does.
 
 use std::path::Path;
+use std::time::{Duration, Instant};
 
 use uuid::Uuid;
 
@@ -12,11 +13,14 @@ use crate::peers::{config, nudge, peer};
 use crate::progress::Progress;
 use crate::site::postgres::connection::{Connection, Limits};
 use crate::site::{Ordered, Site, Task, Walked};
-use crate::store::Edge;
+use crate::store::{Edge, Options};
 use crate::web::source::Source;
 use crate::web::statement::Statement;
 use crate::web::text::count;
 use gundb_site::scopes::Remark;
+
+/// Time for which an action waits until the store is free.
+const PATIENCE: Duration = Duration::from_secs(5);
 
 /// Result of a statement.
 #[derive(Debug, Default)]
@@ -36,12 +40,21 @@ pub fn run(statement: &Statement, source: &Source) -> Result<StatementResult> {
         Source::Open { edge, directory, configuration } => at_edge(statement, edge, directory, configuration),
         Source::Store { directory, options } => {
             let needs_writer = !matches!(statement, Try(_) | Pause { .. } | Expect { .. } | Invite(_, None));
-            let edge = match Edge::open(directory, *options) {
-                Err(error) if error.kind == Kind::Busy && !needs_writer => Edge::open_to_read(directory, *options)?,
-                opened => opened?,
-            };
+            let edge = open(directory, *options, needs_writer)?;
             let outcome = at_edge(statement, &edge, directory, &directory.join(config::FILE_NAME))?;
             edge.close().map(|()| outcome)
+        }
+    }
+}
+
+/// Opens a store. A command, another action, or a page that repairs the file may have it for a moment.
+fn open(directory: &Path, options: Options, needs_writer: bool) -> Result<Edge> {
+    let begun = Instant::now();
+    loop {
+        match Edge::open(directory, options) {
+            Err(error) if error.kind == Kind::Busy && !needs_writer => return Edge::open_to_read(directory, options),
+            Err(error) if error.kind == Kind::Busy && begun.elapsed() < PATIENCE => std::thread::sleep(PATIENCE / 500),
+            opened => return opened,
         }
     }
 }
@@ -131,4 +144,25 @@ fn at_edge(statement: &Statement, edge: &Edge, directory: &Path, configuration: 
     }
     outcome.notes.extend(number.and_then(|number| counted(statement, number)));
     Ok(outcome)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::mpsc::{RecvTimeoutError, channel};
+
+    use super::*;
+
+    #[test]
+    fn action_waits_for_another_writer() {
+        let directory = tempfile::tempdir().unwrap();
+        let other = Edge::create(directory.path(), "till", Options::default()).unwrap();
+        let source = Source::Store { directory: directory.path().to_owned(), options: Options::default() };
+        let (tell, told) = channel();
+        std::thread::spawn(move || tell.send(run(&Statement::Declare("bills".to_owned()), &source).map(drop)));
+        assert_eq!(told.recv_timeout(Duration::from_millis(200)), Err(RecvTimeoutError::Timeout));
+        other.close().unwrap();
+        assert_eq!(told.recv(), Ok(Ok(())));
+        let edge = Edge::open(directory.path(), Options::default()).unwrap();
+        assert!(edge.shown().definitions.streams.contains_key("bills"));
+    }
 }
