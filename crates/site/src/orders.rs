@@ -63,11 +63,12 @@ pub fn end_leftover_transfers<B: Backend>(site: &mut B) -> Result<(), B::Error> 
 /// Does what is due for the orders of a stream. Returns the milliseconds until more is; 0 if work is left.
 pub fn carry_out<B: Backend>(site: &mut B, stream: &str, input: &UpkeepInput) -> Result<Option<u64>, B::Error> {
     let stream = StreamId::of_name(stream);
+    let is_distrusted = gundb_trust::distrusting_inviter(&*site.keys()?)?.is_some();
     let (pause_ms, keys) = site.change_stream(stream, |log, now_ms| {
         // A later look would take the count of the key's new life.
         let is_new = |order: &Record| order.dot.stream == stream && !order.is_settled;
         let keys = Vec::from_iter(log.records()?.into_iter().filter(is_new).filter_map(|order| order.key));
-        let input = UpkeepInput { now_ms, pending: B::pending_orders(log, stream)?, ..input.clone() };
+        let input = UpkeepInput { now_ms, pending: B::pending_orders(log, stream)?, is_distrusted, ..input.clone() };
         let next_ms = forget::run_due(log, stream, &input)?;
         B::drop_order_notes(log, stream)?;
         Ok((next_ms.map(|next_ms| next_ms.saturating_sub(now_ms)), keys))

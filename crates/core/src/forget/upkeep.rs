@@ -15,6 +15,7 @@ use super::{
     Decision, Keep, LogMut, Order, Progress, Receipt, Record, Request, Target, has_seen, is_order, is_shortened,
     only_key, requests,
 };
+use crate::limits::CLOCK_LEAD_MAX_MS;
 use crate::milliseconds::DAY_MS;
 use crate::tracked::Carried;
 use crate::{Dot, Event, StreamId};
@@ -35,13 +36,20 @@ pub struct UpkeepInput {
     pub open_since_ms: Option<u64>,
     /// Ids of orders whose shortened events a table or view has not taken yet.
     pub pending: BTreeSet<Uuid>,
+    /// True if this site was invited with accept = own.
+    pub is_distrusted: bool,
 }
 
 impl UpkeepInput {
-    /// Returns a day, or the waiting time if that is shorter: the pause between acknowledgements, and the time for
-    /// which a straggler is left to its author.
+    /// Returns a day, or the waiting time if that is shorter: the pause between acknowledgements.
     pub fn day_ms(&self) -> u64 {
         self.forget_after_ms.min(DAY_MS)
+    }
+
+    /// Returns the time for which a straggler is left to its author. A distrusted site lets its inviter go first, also
+    /// if its clock is ahead: its own order for the event of another site would need approval there.
+    fn left_to_author_ms(&self) -> u64 {
+        self.day_ms() + if self.is_distrusted { 2 * CLOCK_LEAD_MAX_MS } else { 0 }
     }
 
     /// Returns the time of the next look at obstacles, whose end gives no notice.
@@ -96,9 +104,9 @@ impl<L: LogMut> Upkeep<'_, L> {
         let (first, site) = (&request.first, self.log.site());
         let mut stragglers = find_stragglers(self.log, request, of_key)?;
         let has_stragglers = !stragglers.is_empty();
-        let day_ms = self.situation.day_ms();
+        let left_ms = self.situation.left_to_author_ms();
         stragglers
-            .retain(|event| event.dot.site == site || self.has_come(first.since_ms.max(event.hlc.millis()) + day_ms));
+            .retain(|event| event.dot.site == site || self.has_come(first.since_ms.max(event.hlc.millis()) + left_ms));
         if !stragglers.is_empty() {
             return self.follow_up(first, &stragglers).map(|()| false);
         }

@@ -62,6 +62,30 @@ async fn forgetting_is_not_undone_by_a_revert_that_was_made_by_hand() {
 }
 
 #[tokio::test]
+async fn device_leaves_the_late_event_of_another_site_to_its_hub() {
+    let server = Cluster::start(&Postgres::fifteen(), &[("gundb.forget_after", "0")]);
+    let (hub, van) = (site(&server, "hub").await, site(&server, "van").await);
+    let till = server.database("till").await;
+    let address = url(server.home(), "", "hub").replace("//@", "//");
+    let code = hub.value(&format!("SELECT gundb.invite('till', '{address}', accept => 'own')")).await;
+    till.run(&format!("SELECT gundb.join('{code}')")).await;
+    // The order keeps its key while it waits for a member.
+    carry(&van, &hub).await;
+    hub.run(ANN).await;
+    van.run(ANN).await;
+    hub.run("SELECT gundb.forget('s', 'ann')").await;
+    until(&till, DESTROYED).await;
+    carry(&van, &till).await;
+    until(&till, "SELECT bool_or(reason LIKE '%not heard of%') FROM gundb.forgotten WHERE site = 'till'").await;
+    carry(&van, &hub).await;
+    for site in [&hub, &till] {
+        until(site, "SELECT count(*) = 0 FROM s WHERE s::text ~ 'Ann'").await;
+        until(site, DESTROYED).await;
+    }
+    assert_eq!(till.number("SELECT count(*) FROM s WHERE site = gundb.site_id()").await, 0);
+}
+
+#[tokio::test]
 async fn forgetting_by_a_stolen_device_hides_but_the_hub_keeps_the_content() {
     let server = Cluster::start(&Postgres::fifteen(), &[("gundb.forget_after", "0")]);
     let (hub, behind) = (site(&server, "hub").await, site(&server, "behind").await);
