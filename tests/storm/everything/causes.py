@@ -58,8 +58,9 @@ def caused_codes(ledger: Ledger, sight: Sight, hub: Sight, has_old_site: bool) -
 
 
 def is_overlap(one: Write, other: Write, key: Key) -> bool:
-    """Two writes of a row overlap if one of them has done more, or if they may have added to one number."""
-    return len(one.keys) > 1 or key in one.moved or (key, "price") in one.cells & other.cells
+    """Two writes of a row overlap if one of them has done more, or if an addition may be lost."""
+    may_lose_addition = (key, "price") in one.cells & other.cells or (one.adds_to(key) and key in other.deleted)
+    return len(one.keys) > 1 or key in one.moved or may_lose_addition
 
 
 def is_before_script(ledger: Ledger, write: Write) -> bool:

@@ -143,6 +143,9 @@ class Judge:
             return "write_lost_to_move", "overlaps"
         if fact.column == "price" and Fact(fact.key, "id", fact.key.id) in self.hub.facts:
             return "number_lost", "overlaps", "write_lost_to_move"
+        deletes = (other for other in self.arrived if other.action == "delete" and fact.key in other.deleted)
+        if write.adds_to(fact.key) and not moves and any(write.is_beside(delete) for delete in deletes):
+            return ("overlaps",)
         return ()
 
     def doubled(self) -> Iterator[Complaint]:

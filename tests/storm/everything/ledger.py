@@ -116,6 +116,9 @@ class Write:
     def moved(self) -> frozenset[Key]:
         return frozenset(key for key, column in self.cells if column in PLACES) - self.inserted - self.deleted
 
+    def adds_to(self, key: Key) -> bool:
+        return (key, SUM) in self.cells and key not in self.inserted | self.deleted
+
     def may_be_beside(self, other: "Write") -> bool:
         return self is not other and self.marker not in other.sure and other.marker not in self.sure
 
