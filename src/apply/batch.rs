@@ -9,6 +9,7 @@ use crate::state::deferred::DeferredWork;
 use crate::state::transaction;
 use gundb_core::apply::{Fresh, Incoming, Problem, Verdict, Wait};
 use gundb_core::{Dot, Event, Hlc, StreamId, Transaction, TransactionId};
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Complete transactions, in their order.
@@ -104,7 +105,7 @@ impl Work<'_> {
     }
 
     /// Stages waiting transactions, records refused ones, and removes those that wait no longer.
-    fn keep_rest(&self, all: &[Incoming], verdicts: &[Verdict], waited: Option<&[(String, String)]>) -> Result<()> {
+    fn keep_rest(&mut self, all: &[Incoming], verdicts: &[Verdict], waited: Option<&[(String, String)]>) -> Result<()> {
         let waits = self.waits(all, verdicts, waited)?;
         if waits.iter().any(|one| one.is_new) {
             transaction::defer_work(self.database, DeferredWork::StagedTransactions);
@@ -121,17 +122,22 @@ impl Work<'_> {
     /// Returns the new waiting transactions, and old ones with a new reason or another failed attempt. The rows of the
     /// others are not rewritten, since there may be many.
     fn waits(
-        &self,
+        &mut self,
         all: &[Incoming],
         verdicts: &[Verdict],
         waited: Option<&[(String, String)]>,
     ) -> Result<Vec<catalog::StagedRow>> {
         let (mut waits, mut lacking) = (Vec::new(), None);
         for (index, (incoming, verdict)) in all.iter().zip(verdicts).enumerate() {
+            let transaction = match (waited, verdict) {
+                (None, Verdict::Wait(_)) => self.waiting_parts.rest_of(&incoming.transaction),
+                (Some(_), _) if stays(verdict) => Cow::Borrowed(&incoming.transaction),
+                _ => continue,
+            };
+            self.waiting_parts.add(transaction.id, transaction.events.iter().map(|event| event.dot));
             let Verdict::Wait(wait) = verdict else { continue };
-            let transaction = &incoming.transaction;
             let Some(first) = transaction.events.first() else { continue };
-            let document = if waited.is_some() { None } else { Some(staged_json::write(transaction)?) };
+            let document = if waited.is_some() { None } else { Some(staged_json::write(&transaction)?) };
             let mut waiting = self.waiting(transaction.id, first.dot, transaction.greatest_stamp(), wait, document);
             if let Wait::Stream(stream) = wait {
                 let reasons = match &lacking {

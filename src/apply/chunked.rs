@@ -97,6 +97,7 @@ impl Work<'_> {
     /// Applies a transaction in parts. Returns the verdict, or None if it was a waiting one.
     pub fn apply_chunked(&mut self, chunked: &ChunkedTransaction) -> Result<Option<Verdict>> {
         if let Some(waiter) = self.waits_still(chunked)? {
+            self.note_waiting(&waiter);
             self.judge.waits(waiter);
             return Ok(None);
         }
@@ -136,8 +137,15 @@ impl Work<'_> {
         self.barrier.store()?;
         self.judge.end(&summary.judging, &verdict);
         self.keep_chunked(chunked, &summary, &verdict)?;
+        if let Verdict::Wait(_) = verdict {
+            self.note_waiting(&summary.judging.waiter());
+        }
         stored.update_projections(self.local, None)?;
         Ok(chunked.waited.is_none().then_some(verdict))
+    }
+
+    fn note_waiting(&mut self, Waiter { id, lanes }: &Waiter) {
+        self.waiting_parts.add(*id, lanes.iter().map(|(first, last)| Dot { seq: last.seq, ..*first }));
     }
 
     /// Returns the waiter if the transaction still waits for the same reason, which saves reading its parts. A table
@@ -255,6 +263,10 @@ impl Work<'_> {
                     transaction::defer_work(self.database, DeferredWork::StagedTransactions);
                     catalog::stage_buffered_parts(&chunked.parts, id)?;
                 }
+                // Another part of the transaction may wait under its first event.
+                let firsts = summary.judging.waiter().lanes.into_iter().map(|(first, _)| first);
+                let unused = [first].into_iter().chain(firsts).find(|dot| !self.waiting_parts.has(&id, dot));
+                let first = chunked.waited.as_ref().map(|waited| waited.dot).or(unused).unwrap_or(first);
                 catalog::stage(&[self.waiting(id, first, summary.ends, wait, document)])
             }
             (verdict, _) if is_new || !batch::stays(verdict) => {

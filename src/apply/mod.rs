@@ -60,6 +60,7 @@ use crate::state::transaction;
 use gundb_core::apply::{BlockedTransactions, Bounds, EARLY_MAX, Incoming, Judge, Receiver, Verdict};
 use gundb_core::limits::{KEY_BYTES_MAX, TYPE_BYTES_MAX};
 use gundb_core::{EpochRecord, Hlc, Limits, SiteId, TransactionId};
+use gundb_replication::WaitingParts;
 use pgrx::pg_sys;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -97,6 +98,7 @@ struct Work<'a> {
     is_retry: bool,
     judge: Judge<'a, LocalState>,
     barrier: Barrier,
+    waiting_parts: WaitingParts,
     /// Errors of tables that refused transactions, which now wait.
     objections: BTreeMap<TransactionId, AttemptError>,
 }
@@ -149,6 +151,7 @@ fn apply_until(delivery: Delivery, waiting_of: &BTreeSet<SiteId>, until: Option<
         is_retry,
         judge: Judge::new(&local, &bounds),
         barrier: Barrier::read(local.own().0)?,
+        waiting_parts: WaitingParts::default(),
         objections: BTreeMap::new(),
     };
     let mut verdicts = Vec::new();

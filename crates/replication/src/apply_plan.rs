@@ -3,7 +3,8 @@
 //! Invariants: transactions that already wait are judged before those that arrive, and together with them. A plan is
 //! written in one commit, whole, with the epoch that it asks for.
 
-use std::collections::HashSet;
+use std::borrow::Cow;
+use std::collections::{BTreeMap, HashSet};
 
 use uuid::Uuid;
 
@@ -72,6 +73,32 @@ pub struct Pending {
     pub wait: Option<Wait>,
 }
 
+/// The events that wait, by transaction. Peers with different filters each bring a part of one transaction, and the
+/// parts may share events. Each part waits under its first event, so a later one must leave those out.
+#[derive(Debug, Default)]
+pub struct WaitingParts(BTreeMap<TransactionId, Clock>);
+
+impl WaitingParts {
+    /// Notes events that wait. The last of each lane suffices.
+    pub fn add(&mut self, id: TransactionId, dots: impl IntoIterator<Item = Dot>) {
+        self.0.entry(id).or_default().extend(dots);
+    }
+
+    /// Returns true if an event waits already.
+    pub fn has(&self, id: &TransactionId, dot: &Dot) -> bool {
+        self.0.get(id).is_some_and(|waiting| waiting.covers(dot))
+    }
+
+    /// Returns a transaction without the events that wait already.
+    pub fn rest_of<'t>(&self, part: &'t Transaction) -> Cow<'t, Transaction> {
+        if !self.0.contains_key(&part.id) {
+            return Cow::Borrowed(part);
+        }
+        let events = part.events.iter().filter(|event| !self.has(&part.id, &event.dot)).cloned().collect();
+        Cow::Owned(Transaction { id: part.id, events, ends: part.greatest_stamp() })
+    }
+}
+
 /// A refused event, kept for inspection because no site can take it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RefusedEvent {
@@ -88,7 +115,8 @@ pub fn plan(waited: Vec<Incoming>, delivered: Vec<Incoming>, local: &impl ApplyS
     all.extend(delivered);
     let verdicts = judged(&all, local, bounds);
     let mut plan = Plan::default();
-    for (at, (incoming, verdict)) in all.into_iter().zip(&verdicts).enumerate() {
+    let mut parts = WaitingParts::default();
+    for (at, (mut incoming, verdict)) in all.into_iter().zip(&verdicts).enumerate() {
         let waited = at < count;
         let waiter = PendingId::of(&incoming.transaction);
         match verdict {
@@ -100,12 +128,17 @@ pub fn plan(waited: Vec<Incoming>, delivered: Vec<Incoming>, local: &impl ApplyS
                 }
             }
             Verdict::Wait(wait) => {
+                if !waited && let Cow::Owned(rest) = parts.rest_of(&incoming.transaction) {
+                    incoming.transaction = rest;
+                }
+                parts.add(incoming.transaction.id, incoming.transaction.events.iter().map(|event| event.dot));
                 plan.pending.push(Pending { incoming, is_new: !waited, wait: Some(*wait) });
                 continue;
             }
             // If it waited before, it waits on: no site may ever send it again.
             Verdict::Refuse(refusal) if refusal.problem.is_gap() => {
                 if waited {
+                    parts.add(incoming.transaction.id, incoming.transaction.events.iter().map(|event| event.dot));
                     plan.pending.push(Pending { incoming, is_new: false, wait: None });
                     continue;
                 }

@@ -44,7 +44,7 @@ mod snapshot;
 mod store;
 pub mod withheld;
 
-pub use apply_plan::{ApplyState, Pending, PendingId, Plan, RefusedEvent, plan, repeated_id};
+pub use apply_plan::{ApplyState, Pending, PendingId, Plan, RefusedEvent, WaitingParts, plan, repeated_id};
 pub use courier::export::Export;
 pub use courier::import::{Buffered, BundleBuffer, BundleId, Counts, apply_joined_parts, import_bundle, open_buffered};
 pub use link_configuration::{ConfiguredLink, LinkConfiguration, SessionError};

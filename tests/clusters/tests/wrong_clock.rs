@@ -2,11 +2,14 @@
 //! them accept the events. If it was by years, the site is told so, and restamps its events; then nothing is pending
 //! anywhere.
 
+use crate::exchange::bytes;
 use gundb_clusters::daemon::command;
 use gundb_clusters::machine::Machine;
 use gundb_clusters::proxy::{Cable, until};
 use gundb_clusters::sites::{World, url};
 use gundb_clusters::{Cluster, Postgres, Session};
+use gundb_node::site::Task;
+use gundb_node::{Edge, Options};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,6 +34,37 @@ async fn begin_anew(world: &World, dialling: [&Session; 2]) {
         comes_to(site, "SELECT count(*) FROM gundb.peer_status WHERE state = 'connected'", "0").await;
     }
     world.set_cables(Cable::Whole);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn parts_of_a_transaction_that_share_their_first_event_all_wait() {
+    let machine = Arc::new(Machine::new());
+    let world = World::on(&[Arc::clone(&machine)], &[Postgres::fifteen()]).await;
+    let ahead = world.sites[0].session().await;
+    ahead.run("SELECT gundb.create_stream(s) FROM unnest('{a, b, c, large}'::text[]) s").await;
+    machine.set_clock(3_600);
+    let small = "SELECT gundb.append(s, 'Noted', '{}') FROM unnest('{a, b, c}'::text[]) s";
+    ahead.run(&format!("{small}; INSERT INTO large (type) SELECT 'Noted' FROM generate_series(1, 10000)")).await;
+    let (server, directory) = (Cluster::start(&Postgres::fifteen(), &[]), tempfile::tempdir().expect("a directory"));
+    let hub = server.database("hub").await;
+    let edge = Edge::create(directory.path(), "boat", Options::default()).expect("a store");
+    for streams in ["a, b", "a, c", "a, large"] {
+        for bundle in ahead.rows(&format!("SELECT gundb.export_bundle('{{{streams}}}')")).await.concat() {
+            hub.run(&format!("SELECT gundb.import_bundle('{bundle}')")).await;
+            let _: serde_json::Value =
+                Task::Import { sender: None, bundle: bytes(&bundle) }.run(&edge).expect("an import");
+        }
+    }
+    let noted = "SELECT count(*) FROM gundb.event WHERE type = 'Noted'";
+    assert_eq!(hub.number(noted).await, 0);
+    hub.run("SELECT gundb.accept_pending()").await;
+    assert_eq!(hub.number(noted).await, 10_003);
+    let _: u64 = Task::RetryPending { accept: true }.run(&edge).expect("a retry");
+    for stream in ["a", "b", "c", "large"] {
+        let digest = edge.digest(Some(stream)).expect("a digest");
+        let theirs = ahead.value(&format!("SELECT gundb.digest('{stream}')")).await;
+        assert_eq!(digest[..], bytes(&format!("\\x{}", theirs.replace('-', ""))), "{stream}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
