@@ -125,7 +125,12 @@ impl<'a> Lives<'a> {
             }
         }
         match ended[..] {
-            [] => self.last_seen(lives, delete),
+            [] => {
+                // A row that one site deletes, and another moves, goes on under its new key.
+                let index = self.last_seen(lives, delete)?;
+                index.into_iter().for_each(|index| lives[index].has_moved |= member(delete, BECAME).is_some());
+                Ok(index)
+            }
             [only] => Ok(Some(only)),
             _ => Ok(None),
         }

@@ -42,6 +42,14 @@ pub fn former_keys<L: Log>(log: &L, stream: StreamId, key: &str) -> Result<Vec<O
 pub fn later_key<L: Log>(log: &L, stream: StreamId, key: &str) -> Result<Option<String>, L::Error> {
     let events = events_of(log, stream, key)?;
     let Some(last) = events.last().filter(|last| last.kind == DELETED) else { return Ok(None) };
+    // Another site may have given the key to a new row meanwhile.
+    let context = log.epoch_clock(&last.epoch_id())?.unwrap_or_default();
+    let inserts = || events.iter().filter(|event| event.kind == INSERTED);
+    let seen = inserts().filter(|insert| has_seen(last, &context, &insert.dot, insert.hlc));
+    let seen = BTreeSet::from_iter(seen.map(|insert| insert.id));
+    if inserts().any(|insert| !seen.contains(&insert.id)) {
+        return Ok(None);
+    }
     Ok(other_end(log, last)?.and_then(|(insert, _)| insert.key))
 }
 
