@@ -172,7 +172,8 @@ async fn lane_to_a_served_peer_goes_on_when_a_bundle_has_closed_its_gap() {
     let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
     let (gateway, older) = gateway_and_dropped_events(&server).await;
     let directory = tempfile::tempdir().expect("a directory");
-    let (token, port) = (token(directory.path(), "gateway"), free_port());
+    let token = token(directory.path(), "gateway");
+    let port = free_port();
     let boat = start(directory.path(), "boat", listens(port, "gateway", &token)).await;
     let _daemon = Daemon::start(&url(server.home(), "postgres", "gateway"), &[]);
     let way = format!("grpc://127.0.0.1:{port}?tokenfile={}", token.display());

@@ -45,7 +45,8 @@ async fn parts_of_a_transaction_that_share_their_first_event_all_wait() {
     machine.set_clock(3_600);
     let small = "SELECT gundb.append(s, 'Noted', '{}') FROM unnest('{a, b, c}'::text[]) s";
     ahead.run(&format!("{small}; INSERT INTO large (type) SELECT 'Noted' FROM generate_series(1, 10000)")).await;
-    let (server, directory) = (Cluster::start(&Postgres::fifteen(), &[]), tempfile::tempdir().expect("a directory"));
+    let server = Cluster::start(&Postgres::fifteen(), &[]);
+    let directory = tempfile::tempdir().expect("a directory");
     let hub = server.database("hub").await;
     let edge = Edge::create(directory.path(), "boat", Options::default()).expect("a store");
     for streams in ["a, b", "a, c", "a, large"] {

@@ -64,7 +64,8 @@ async fn forgetting_is_not_undone_by_a_revert_that_was_made_by_hand() {
 #[tokio::test]
 async fn device_leaves_the_late_event_of_another_site_to_its_hub() {
     let server = Cluster::start(&Postgres::fifteen(), &[("gundb.forget_after", "0")]);
-    let (hub, van) = (site(&server, "hub").await, site(&server, "van").await);
+    let hub = site(&server, "hub").await;
+    let van = site(&server, "van").await;
     let till = server.database("till").await;
     let address = url(server.home(), "", "hub").replace("//@", "//");
     let code = hub.value(&format!("SELECT gundb.invite('till', '{address}', accept => 'own')")).await;
