@@ -96,8 +96,11 @@ impl Summary {
 impl Work<'_> {
     /// Applies a transaction in parts. Returns the verdict, or None if it was a waiting one.
     pub fn apply_chunked(&mut self, chunked: &ChunkedTransaction) -> Result<Option<Verdict>> {
+        if let Some(waited) = &chunked.waited {
+            let lasts = waited.waiter.lanes.iter().map(|(first, last)| Dot { seq: last.seq, ..*first });
+            self.waiting_parts.add(chunked.id, lasts.chain([waited.dot]));
+        }
         if let Some(waiter) = self.waits_still(chunked)? {
-            self.note_waiting(&waiter);
             self.judge.waits(waiter);
             return Ok(None);
         }
@@ -137,15 +140,8 @@ impl Work<'_> {
         self.barrier.store()?;
         self.judge.end(&summary.judging, &verdict);
         self.keep_chunked(chunked, &summary, &verdict)?;
-        if let Verdict::Wait(_) = verdict {
-            self.note_waiting(&summary.judging.waiter());
-        }
         stored.update_projections(self.local, None)?;
         Ok(chunked.waited.is_none().then_some(verdict))
-    }
-
-    fn note_waiting(&mut self, Waiter { id, lanes }: &Waiter) {
-        self.waiting_parts.add(*id, lanes.iter().map(|(first, last)| Dot { seq: last.seq, ..*first }));
     }
 
     /// Returns the waiter if the transaction still waits for the same reason, which saves reading its parts. A table

@@ -125,12 +125,7 @@ impl<'a> Lives<'a> {
             }
         }
         match ended[..] {
-            [] => {
-                // A row that one site deletes, and another moves, goes on under its new key.
-                let index = self.last_seen(lives, delete)?;
-                index.into_iter().for_each(|index| lives[index].has_moved |= member(delete, BECAME).is_some());
-                Ok(index)
-            }
+            [] => self.last_seen(lives, delete),
             [only] => Ok(Some(only)),
             _ => Ok(None),
         }

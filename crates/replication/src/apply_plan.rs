@@ -89,9 +89,9 @@ impl WaitingParts {
         self.0.get(id).is_some_and(|waiting| waiting.covers(dot))
     }
 
-    /// Returns a transaction without the events that wait already.
+    /// Returns a part without the events that wait already, if its first is among them.
     pub fn rest_of<'t>(&self, part: &'t Transaction) -> Cow<'t, Transaction> {
-        if !self.0.contains_key(&part.id) {
+        if !part.events.first().is_some_and(|first| self.has(&part.id, &first.dot)) {
             return Cow::Borrowed(part);
         }
         let events = part.events.iter().filter(|event| !self.has(&part.id, &event.dot)).cloned().collect();
