@@ -323,7 +323,11 @@ impl Reach {
             let whole_key = tracked.with_prefix(part.shown(&key).to_owned());
             // The row may have gone to another scope with another parent.
             let is_only_here = || places_of(log, tracked, &whole_key).map(|places| places.len() == 1);
-            if owns_key && is_only_here()? || self.found.contains(&(table.to_u32(), whole_key.clone())) {
+            // One site may have deleted the row while another has changed its key.
+            let has_kept_key = || forget::later_key(log, stream.stream, &key).map(|later| later.is_none());
+            if owns_key && is_only_here()? && has_kept_key()?
+                || self.found.contains(&(table.to_u32(), whole_key.clone()))
+            {
                 if has_others {
                     self.reused.insert((catalog::quoted_table(table)?, part.shown(&key).to_owned()));
                 }

@@ -10,8 +10,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::content::{object, text};
 use super::{EVENTS_MAX, Target, has_seen, is_order};
+use crate::fold::is_reverted;
 use crate::log::Log;
-use crate::tracked::{BECAME, Carried, DELETED, INSERTED, WAS};
+use crate::tracked::{BECAME, Carried, DELETED, INSERTED, SEEN, WAS};
 use crate::{Clock, Epoch, Event, StreamId};
 
 /// The events that a row has under another key.
@@ -42,15 +43,25 @@ pub fn former_keys<L: Log>(log: &L, stream: StreamId, key: &str) -> Result<Vec<O
 pub fn later_key<L: Log>(log: &L, stream: StreamId, key: &str) -> Result<Option<String>, L::Error> {
     let events = events_of(log, stream, key)?;
     let Some(last) = events.last().filter(|last| last.kind == DELETED) else { return Ok(None) };
+    let later = other_end(log, last)?.and_then(|(insert, _)| insert.key);
     // Another site may have given the key to a new row meanwhile.
-    let context = log.epoch_clock(&last.epoch_id())?.unwrap_or_default();
-    let inserts = || events.iter().filter(|event| event.kind == INSERTED);
-    let seen = inserts().filter(|insert| has_seen(last, &context, &insert.dot, insert.hlc));
-    let seen = BTreeSet::from_iter(seen.map(|insert| insert.id));
-    if inserts().any(|insert| !seen.contains(&insert.id)) {
-        return Ok(None);
+    Ok(if later.is_some() && has_living_row(log, &events)? { None } else { later })
+}
+
+/// Returns true if the events of a key have an insert that is not reverted, and that no delete has seen.
+fn has_living_row<L: Log>(log: &L, events: &[Event]) -> Result<bool, L::Error> {
+    let ids = BTreeSet::from_iter(events.iter().map(|event| event.id));
+    let stands = |event: &Event| is_reverted(&event.id, |id| Ok::<_, ()>(ids.contains(id))) == Ok(false);
+    let inserts = Vec::from_iter(events.iter().filter(|event| event.kind == INSERTED && stands(event)));
+    let mut living = BTreeSet::from_iter(inserts.iter().map(|insert| insert.id));
+    for delete in events.iter().filter(|event| event.kind == DELETED && stands(event)) {
+        let seen = text(object(&delete.meta).get(SEEN)).and_then(|clock| clock.parse().ok()).unwrap_or_default();
+        let context = log.epoch_clock(&delete.epoch_id())?.unwrap_or_default().join(&seen);
+        for insert in inserts.iter().filter(|insert| has_seen(delete, &context, &insert.dot, insert.hlc)) {
+            living.remove(&insert.id);
+        }
     }
-    Ok(other_end(log, last)?.and_then(|(insert, _)| insert.key))
+    Ok(!living.is_empty())
 }
 
 /// Returns the other keys of the rows that these events belong to.
