@@ -122,6 +122,9 @@ impl<'a> Claims<'a> {
                 &self.own_texts(number),
             )?);
         }
+        // The keys that have ever referred to a parent, and those to which such rows have gone.
+        let mut referring = BTreeSet::new();
+        let mut later_keys = BTreeSet::new();
         for key in self.keys_with(child, properties.iter().copied().enumerate(), &spellings)? {
             if let Some(partition) = self.foreign_key.partition
                 && !placement::is_within(child, &key, partition)?
@@ -131,21 +134,32 @@ impl<'a> Claims<'a> {
             let (mut lives, mut is_last, mut is_taken) = (Vec::new(), false, false);
             let mut has_others = false;
             for life in reader.of_key(&key)? {
-                let mut values = if life.has_moved { Vec::new() } else { life.values(child, &properties) };
+                let mut values = life.values(child, &properties);
                 for (text, others) in
                     values.iter_mut().flatten().flat_map(|(texts, _)| texts.iter_mut().zip(&spellings))
                 {
                     others.get(text).into_iter().for_each(|usual| text.clone_from(usual));
                 }
+                let has_referred = |values: &[Option<(Vec<String>, Hlc)>]| {
+                    values.iter().flatten().any(|(texts, at)| self.holder(texts, *at).is_some())
+                };
+                if life.has_moved {
+                    if has_referred(&values) {
+                        referring.insert(key.clone());
+                        later_keys.extend(life.later_keys());
+                    }
+                    is_last = false;
+                    continue;
+                }
                 let parent = values.pop().flatten().and_then(|(texts, written)| {
                     if life.is_alive { self.present.get(&texts).copied() } else { self.holder(&texts, written) }
                 });
-                if parent.is_none() && values.iter().flatten().any(|(texts, at)| self.holder(texts, *at).is_some()) {
-                    found.reparented.insert(key.clone());
-                }
+                let is_reparented = parent.is_none() && has_referred(&values);
+                found.reparented.extend(is_reparented.then(|| key.clone()));
+                referring.extend((is_reparented || parent.is_some()).then(|| key.clone()));
                 is_last = parent.is_some();
                 is_taken |= parent.is_none() && life.is_alive;
-                has_others |= parent.is_none() && !life.has_moved;
+                has_others |= parent.is_none();
                 lives.extend(parent.map(|parent| (life, parent)));
             }
             found.children.extend((!lives.is_empty()).then(|| FormerChild {
@@ -155,6 +169,8 @@ impl<'a> Claims<'a> {
                 has_others,
             }));
         }
+        // A row has lost its parent with its key, or another site has given it the parent under its former key.
+        found.reparented.extend(later_keys.into_iter().filter(|key| !referring.contains(key)));
         Ok(())
     }
 

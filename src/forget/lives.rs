@@ -33,6 +33,11 @@ impl Life {
         self.events.iter().map(|(event, _)| event)
     }
 
+    /// Returns the keys that sites have given the row instead of this one.
+    pub fn later_keys(&self) -> impl Iterator<Item = String> {
+        self.events.iter().filter(|(_, stands)| *stands).filter_map(|(event, _)| member(event, BECAME))
+    }
+
     /// Returns true if the life has an event that is not reverted.
     pub fn stands(&self, id: &Uuid) -> bool {
         self.events.iter().any(|(event, stands)| *stands && event.id == *id)

@@ -214,8 +214,11 @@ impl Reach {
         }
         let Referrers { children, mut reparented } = claims.referrers(&child)?;
         self.reparented.entry(table.to_u32()).or_default().append(&mut reparented);
+        let owners = children.iter().filter(|former| former.owns_key);
+        let owned = owners.flat_map(|it| it.lives.iter().map(|(life, _)| (it.part.stream_name(), &life.key)));
+        let owned = BTreeSet::from_iter(owned.map(|(stream, key)| (stream.to_owned(), key.clone())));
         for former in children {
-            added.extend(self.add_former_child(log, &child, former, name)?);
+            added.extend(self.add_former_child(log, &child, former, &owned, name)?);
         }
         Ok(added)
     }
@@ -289,8 +292,13 @@ impl Reach {
             events.append(&mut former.events);
         }
         for (stream, key) in places {
-            self.add_order(log, &stream, tracked.table, &key, foreign_key)?;
+            let from = events.len();
             events.append(&mut events_of_key(log, stream.stream, &key)?);
+            // One site has changed the key of a child, while another has deleted it or moved it to another scope.
+            let is_changed = foreign_key.is_some() && forget::later_key(log, stream.stream, &key)?.is_some();
+            if !is_changed {
+                self.add_order(log, &stream, tracked.table, &key, foreign_key)?;
+            }
             for former in forget::former_keys(log, stream.stream, &key)? {
                 events.append(&mut match &former.target {
                     Target::Key(key) => {
@@ -302,17 +310,22 @@ impl Reach {
                 let (stream, table, action) = (Some(stream.clone()), tracked.table, Action::FormerKey);
                 self.push(Item { stream, table, key: former.key, events: former.events, action, foreign_key: None })?;
             }
+            if is_changed {
+                let ids = BTreeSet::from_iter(events[from..].iter().map(|event| event.id));
+                self.add_ids(&stream, tracked.table, key, ids, foreign_key)?;
+            }
         }
         let (is_present, values) = (row.is_some(), row.map_or_else(|| values_of_key(tracked, key), Ok)?);
         Ok(Some(Parent { values, is_present, key: Some(key.to_owned()), events: keys_and_ids(events.iter()) }))
     }
 
-    /// Adds rows that a history has. Returns those that are new.
+    /// Adds rows that a history has. Returns those that are new. `owned` has the streams and keys that such rows own.
     fn add_former_child(
         &mut self,
         log: &DatabaseLog,
         tracked: &Tracked,
         FormerChild { part, lives, owns_key, has_others }: FormerChild,
+        owned: &BTreeSet<(String, String)>,
         foreign_key: Option<&str>,
     ) -> Result<Vec<Parent>> {
         let (stream, table, mut added) = (stream_table(part.stream_name())?, tracked.table, Vec::new());
@@ -322,12 +335,9 @@ impl Reach {
             let key = life.key.clone();
             let whole_key = tracked.with_prefix(part.shown(&key).to_owned());
             // The row may have gone to another scope with another parent.
-            let is_only_here = || places_of(log, tracked, &whole_key).map(|places| places.len() == 1);
-            // One site may have deleted the row while another has changed its key.
-            let has_kept_key = || forget::later_key(log, stream.stream, &key).map(|later| later.is_none());
-            if owns_key && is_only_here()? && has_kept_key()?
-                || self.found.contains(&(table.to_u32(), whole_key.clone()))
-            {
+            let is_owned = |(stream, key): (StreamTable, String)| owned.contains(&(stream.name, key));
+            let owns_all = || places_of(log, tracked, &whole_key).map(|places| places.into_iter().all(is_owned));
+            if owns_key && owns_all()? || self.found.contains(&(table.to_u32(), whole_key.clone())) {
                 if has_others {
                     self.reused.insert((catalog::quoted_table(table)?, part.shown(&key).to_owned()));
                 }
@@ -338,12 +348,23 @@ impl Reach {
                 events.iter().map(|(_, id)| *id).filter(|id| self.earlier.insert((table.to_u32(), *id))).collect();
             if !ids.is_empty() {
                 added.push(Parent { events, ..Parent::default() });
-                let (stream, events, foreign_key) =
-                    (Some(stream.clone()), ids.len() as u64, foreign_key.map(str::to_owned));
-                self.push(Item { stream, table, key, events, action: Action::Forget(Target::Ids(ids)), foreign_key })?;
+                self.add_ids(&stream, table, key, ids, foreign_key)?;
             }
         }
         Ok(added)
+    }
+
+    /// Adds an order for some events of a key.
+    fn add_ids(
+        &mut self,
+        stream: &StreamTable,
+        table: Oid,
+        key: String,
+        ids: BTreeSet<Uuid>,
+        foreign_key: Option<&str>,
+    ) -> Result<()> {
+        let (stream, events, foreign_key) = (Some(stream.clone()), ids.len() as u64, foreign_key.map(str::to_owned));
+        self.push(Item { stream, table, key, events, action: Action::Forget(Target::Ids(ids)), foreign_key })
     }
 
     /// Adds a key of a stream, unless it was found before.

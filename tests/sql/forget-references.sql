@@ -36,6 +36,13 @@ COMMIT;
 SELECT stream, row_key, action FROM gundb.forget_preview('4');
 SELECT events FROM gundb.forget('patient', key => '4');
 
+-- A row gets another key and another parent at once. One that keeps its parent is forgotten under both keys.
+INSERT INTO patient VALUES (6, 'sixth');
+INSERT INTO letter VALUES (23, 'to the sixth', 6), (24, 'to the sixth', 6);
+UPDATE letter SET id = 33, body = 'to the fifth', patient = 5 WHERE id = 23;
+UPDATE letter SET id = 34 WHERE id = 24;
+SELECT stream, row_key, reason FROM gundb.forget_preview('6');
+
 -- Events lack a generated column.
 CREATE TABLE form (id integer PRIMARY KEY, fields jsonb,
                    patient integer GENERATED ALWAYS AS ((fields->>'patient')::integer) STORED REFERENCES patient);
