@@ -6,7 +6,7 @@ use crate::catalog::{Feature, epoch_clock};
 use crate::error::Result;
 use crate::pg::spi::{Mode, Row, arg};
 use gundb_core::definitions::{SCHEMA_TRACKED, TABLE_TRACKED};
-use gundb_core::{Clock, SiteId};
+use gundb_core::{Clock, Run, SiteId};
 use pgrx::pg_sys::Oid;
 
 const DEFINITIONS: Query = Query::owner(Mode::Latest).needs(Feature::Definitions);
@@ -58,9 +58,9 @@ pub fn namesakes_of_histories() -> Result<Vec<UntrackedTable>> {
     })
 }
 
-/// Returns the first site that has dropped a column, and this one if it has, each with the events of other sites that
-/// it held then. A restored site may drop one column twice, and then its first drop counts.
-pub fn column_drops(stream: &str, property: &str) -> Result<Vec<(SiteId, Clock)>> {
+/// Returns the first site that has dropped a column, and this one if it has, each with its run and the events of other
+/// runs that it held then. A restored site may drop one column twice, and then its first drop counts.
+pub fn column_drops(stream: &str, property: &str) -> Result<Vec<(SiteId, Run, Clock)>> {
     let statement = "
         WITH layout AS (SELECT d.site, d.lane, d.epoch, d.hlc, d.data->'places'->$3::text AS place,
                                EXISTS (SELECT FROM jsonb_each_text(d.data->'columns') c WHERE c.value = $3) AS has_column
@@ -77,5 +77,5 @@ pub fn column_drops(stream: &str, property: &str) -> Result<Vec<(SiteId, Clock)>
     let args = [arg::text(stream), arg::text(TABLE_TRACKED), arg::text(property)];
     let epoch = |row: Row| Some((row.site(1)?, row.lane(2)?.run(), row.int8(3)? as u64));
     let drops = DEFINITIONS.rows(statement, &args, epoch)?.into_iter();
-    drops.map(|(site, run, number)| Ok((site, epoch_clock(&site, run, number)?.unwrap_or_default()))).collect()
+    drops.map(|(site, run, number)| Ok((site, run, epoch_clock(&site, run, number)?.unwrap_or_default()))).collect()
 }

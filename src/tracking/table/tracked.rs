@@ -20,7 +20,7 @@ use crate::tracking::table::row_key::key_places;
 use gundb_core::tracked::numbering::{Range, counter_property};
 use gundb_core::tracked::options::{Quiet, TableOptions, listed};
 use gundb_core::tracked::{ADD, Change, FirstValues, Layout, UniqueConstraint, tied_groups};
-use gundb_core::{Clock, Json, SiteId, StreamId};
+use gundb_core::{Clock, Json, Run, SiteId, StreamId};
 use pgrx::pg_sys::{self, Oid};
 use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -98,13 +98,14 @@ pub struct Description {
 pub struct DroppedColumn {
     pub property: String,
     /// The meaning is that of [`catalog::column_drops`].
-    drops: Vec<(SiteId, Clock)>,
+    drops: Vec<(SiteId, Run, Clock)>,
 }
 
 impl DroppedColumn {
     /// Returns true if neither this site nor the first had an event of a stream when it dropped the column.
     pub fn has_missed(&self, stream: StreamId, change: &Change) -> bool {
-        self.drops.iter().all(|(site, seen)| *site != change.mark.site && !seen.covers(&change.mark.dot(stream)))
+        let dot = change.mark.dot(stream);
+        self.drops.iter().all(|(site, run, seen)| (*site, *run) != (dot.site, dot.lane.run()) && !seen.covers(&dot))
     }
 }
 
@@ -198,7 +199,7 @@ impl Description {
         let mut all = Vec::new();
         for property in self.dropped_properties() {
             let (drops, own) = (catalog::column_drops(&self.stream, property)?, own_sites()?);
-            if drops.iter().any(|(site, _)| own.contains(site)) {
+            if drops.iter().any(|(site, ..)| own.contains(site)) {
                 all.push(DroppedColumn { property: property.clone(), drops });
             }
         }
