@@ -16,12 +16,21 @@ pub type Listed<'h> = (RowConflict<'h>, Option<Loss>);
 
 /// Marks the losses among the conflicts of a key, and adds those that are not there.
 pub fn add<'h>(histories: &'h Histories, key: &str, history: &'h History, all: &mut Vec<Listed<'h>>) -> Result<()> {
+    let tracked = histories.tracked;
     for (conflict, loss) in all.iter_mut() {
         if conflict.kind == ConflictKind::Deleted && conflict.winner.departure.is_some() {
             *loss = Some(Loss::ToMove);
         }
+        // A double move is found by its deletes. If a restore or a filter has taken one, only the inserts tell of it.
+        let RowConflict { kind, winner, other, .. } = conflict;
+        if *kind == ConflictKind::Twice
+            && winner.is_paired
+            && other.is_paired
+            && (trail::lacks_delete(tracked, winner)? || trail::lacks_delete(tracked, other)?)
+        {
+            *kind = ConflictKind::Overlap;
+        }
     }
-    let tracked = histories.tracked;
     let is_tied = |property: &str| {
         let group = tracked.column(property).map(|column| column.group);
         tracked.columns.iter().filter(|column| Some(column.group) == group).count() > 1

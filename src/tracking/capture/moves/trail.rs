@@ -130,6 +130,11 @@ pub fn lacks_insert(part: &Tracked, key: &str, delete: &Change) -> Result<bool> 
     Ok(!catalog::left_streams()?.iter().any(is_of_group) && search(part, is_closed)?.is_none())
 }
 
+/// Returns true if this site is the hub, and no scope has the delete for the insert of a move.
+pub fn lacks_delete(part: &Tracked, insert: &Change) -> Result<bool> {
+    Ok(part.scoping().is_some() && is_hub(part)? && find_half(part, &insert.id, &insert.mark.site)?.is_none())
+}
+
 /// Returns true if the insert that belongs to a delete can no longer be on its way.
 pub fn is_overdue(delete: &Change) -> Result<bool> {
     let (site, at_ms) = (&delete.mark.site, delete.mark.hlc.millis());

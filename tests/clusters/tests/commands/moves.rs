@@ -88,6 +88,23 @@ async fn hub_reverts_a_move_with_its_children_or_not_at_all() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn restored_hub_that_repeats_a_move_warns_of_the_sum_that_counts_twice() {
+    let firm = Firm::new(SCOPES).await;
+    let south = firm.shop("south", "south").await;
+    let code = firm.hub.value("SELECT gundb.recovery_code()").await;
+    let backup = dump(&firm.server, "hub");
+    firm.hub.run(MOVE).await;
+    until_says(&south, SALES, "n:south:1").await;
+    let hub = restore_hub(&firm, &south, &code, &backup).await;
+    hub.run(MOVE).await;
+    heal(&south).await;
+    until_says(&hub, SALES, "n:south:2").await;
+    until_says(&hub, CODES, "[overlaps]").await;
+    hub.run("UPDATE sale SET total = 1 WHERE id = 'n'; SELECT gundb.close_conflicts('sale')").await;
+    until_says(&hub, CODES, "[]").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn restored_hub_warns_of_half_a_move_and_brings_the_row_back() {
     let firm = Firm::new(SCOPES).await;
     let north = firm.shop("north", "north").await;
@@ -192,6 +209,38 @@ async fn order_follows_a_row_to_its_former_keys_and_spares_a_later_row_there() {
             !stored.contains("her name") && !stored.contains("his name") && stored.contains("a stranger"),
             "{site}"
         );
+    }
+}
+
+const OF_LINES: &str = "SELECT count(*) FROM gundb.event WHERE key IN ('line/n', 'line/m')";
+
+#[tokio::test(flavor = "multi_thread")]
+async fn order_takes_a_child_that_has_got_its_first_key_back_in_another_scope() {
+    let firm = Firm::new(SCOPES).await;
+    let hub = &firm.hub;
+    for change in ["UPDATE line SET id = 'm' WHERE id = 'n'", MOVE, "UPDATE line SET id = 'n' WHERE id = 'm'"] {
+        hub.run(change).await;
+    }
+    hub.run("SELECT gundb.forget_all('n', '{sale}')").await;
+    assert_eq!(hub.number(OF_LINES).await, 0);
+    assert_eq!(hub.value(LINES).await, "[secret line:south]");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn order_takes_the_late_event_of_a_child_that_was_moved_and_deleted() {
+    let firm = Firm::new(SCOPES).await;
+    let hub = &firm.hub;
+    let south = firm.shop("south", "south").await;
+    hub.run(MOVE).await;
+    until_says(&south, LINES, "n:south").await;
+    cut(&south).await;
+    for site in [hub, &south] {
+        site.run("DELETE FROM line WHERE id = 'n'").await;
+    }
+    hub.run("SELECT gundb.forget_all('n', '{sale}')").await;
+    heal(&south).await;
+    for site in [&south, hub] {
+        until(site, &format!("SELECT ({OF_LINES}) = 0")).await;
     }
 }
 
