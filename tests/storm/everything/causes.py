@@ -41,9 +41,9 @@ def caused_codes(ledger: Ledger, sight: Sight, hub: Sight, has_old_site: bool) -
             for drop in ledger.of_action("drop_column")
             for write in ledger.writes
         ),
-        "order_incomplete": ledger.orders and (ledger.restored or has_missed_rows(ledger)),
-        # An order that cannot pass a filter is repeated by south, whose word alone destroys nothing.
-        "order_stuck": ledger.has_withdrawn and "south" in forgotten_scopes(ledger),
+        "order_incomplete": ledger.orders and (ledger.restored or has_missed_rows(ledger) or has_cut_rows(ledger)),
+        "order_stuck": needs_approval(ledger),
+        "site_critical": "An order to forget" in sight.warnings.get("site_critical", "") and needs_approval(ledger),
         "write_after_cut": ledger.is_cut and ledger.restored,
         "scope_not_sent": sight.withdrawn,
         # A follower converts its writes that the script's author had not seen, also in a scope that it has lost since.
@@ -79,6 +79,23 @@ def has_missed_rows(ledger: Ledger) -> bool:
         for write in ledger.writes
         if write is not order
     )
+
+
+def has_cut_rows(ledger: Ledger) -> bool:
+    """Returns whether north may have dropped the events of a deleted line, so that its order cannot find them."""
+    deleted = {key for write in ledger.of_action("delete") for key in write.deleted}
+    is_of_north = any(order.site == "north" for order in ledger.orders.values())
+    return ledger.is_cut and is_of_north and bool(deleted & ledger.forgotten())
+
+
+def needs_approval(ledger: Ledger) -> bool:
+    """Returns whether south, whose word alone destroys nothing, may have given an order for the events of others.
+
+    It repeats an order that cannot pass a filter, and it gives one for a key that it has changed meanwhile.
+    """
+    shifts = [one for one in ledger.of_action("shift") if one.site == "south" and one.moved & ledger.forgotten()]
+    is_late = any(shift.may_be_beside(order) for shift in shifts for order in ledger.orders.values())
+    return is_late or (ledger.has_withdrawn and "south" in forgotten_scopes(ledger))
 
 
 def forgotten_scopes(ledger: Ledger) -> set[str | None]:

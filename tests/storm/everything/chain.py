@@ -170,11 +170,13 @@ class Chain:
                 site.line.mend()
         wait_until(self.is_at_rest, "the sites are at rest")
         south = self.sites["south"]
-        if self.unsettled and south.upstream and self.of_others(south) - south.upstream.parts():
+        if self.unsettled and self.has_lost_events_of_others(south):
             # South would bring the lost events of other sites after a day. This is the manual's way to have them now.
             self.carry(south, "south", "hub")
             wait_until(self.is_at_rest, "the sites are at rest")
         self.unsettled.clear()
 
-    def of_others(self, site: Database) -> set[Part]:
-        return site.parts() & {part for write in self.ledger.writes if write.site != site.name for part in write.parts}
+    def has_lost_events_of_others(self, site: Database) -> bool:
+        assert site.upstream
+        [own] = site.ask("SELECT gundb.site_id()::text")
+        return any(author != own for author, _ in site.ahead_of(site.upstream))

@@ -54,6 +54,8 @@ class Sight:
     # The markers of the writes that gundb.conflict lists.
     listed: Set[str] = frozenset()
     withdrawn: Set[str] = frozenset()
+    # The columns of sale.
+    columns: Set[str] = frozenset()
 
     @cached_property
     def facts(self) -> frozenset[Fact]:
@@ -72,8 +74,17 @@ class Sight:
 class Judge:
     def __init__(self, ledger: Ledger, sights: Mapping[str, Sight]) -> None:
         self.ledger, self.sights, self.hub = ledger, sights, sights["hub"]
-        self.arrived = [write for write in ledger.writes if write.parts & self.hub.held or not write.parts]
+        self.arrived = [write for write in ledger.writes if self.has_arrived(write)]
         self.forgotten = ledger.forgotten()
+
+    def has_arrived(self, write: Write) -> bool:
+        """A step has no marker, so only the hub's columns tell whether a failover has lost it."""
+        shown = {"drop_column": "extra" not in self.hub.columns, "fill_column": "label" in self.hub.columns}
+        is_lost = "hub" in self.ledger.restored and not shown.get(write.action, True)
+        return bool(write.parts & self.hub.held) if write.parts else not is_lost
+
+    def steps(self, action: str) -> list[Write]:
+        return [step for step in self.ledger.of_action(action) if step in self.arrived]
 
     def complaints(self) -> Iterator[Complaint]:
         for write, fact in self.unshown():
@@ -97,7 +108,9 @@ class Judge:
         # A move writes the whole row anew, so what befalls it befalls the values that it has carried.
         # A delete removes only the row that one move has made, if another has made a second.
         carried = (move for move in moves if fact in move.found or (fact.value is None and move.marker in write.maybe))
-        bearers = [write, *carried]
+        # The hub cannot see a conflict with the delete of a move, if that is stranded.
+        halved = (move for move in moves if fact.value is None and self.is_stranded(move))
+        bearers = [write, *carried, *halved]
         if (
             fact.key in self.forgotten
             or any(self.replaces(later, bearer, fact) for later in self.arrived for bearer in bearers)
@@ -135,7 +148,7 @@ class Judge:
 
     def due_warnings(self, write: Write, fact: Fact, moves: list[Write]) -> tuple[str, ...]:
         """Returns the codes of which one is due for a lost write; none if it may be lost quietly."""
-        if fact.column == "extra" and any(write.is_beside(drop) for drop in self.ledger.of_action("drop_column")):
+        if fact.column == "extra" and any(write.is_beside(drop) for drop in self.steps("drop_column")):
             is_deleted = any(fact.key in other.deleted for other in self.arrived)
             return () if is_deleted or moves else ("dropped_column_written",)
         place = {one for one in write.found if one.key == fact.key and one.column in PLACES}
@@ -170,7 +183,7 @@ class Judge:
 
     def scripted(self) -> Iterator[Complaint]:
         """The script gives each sale of its time a label, from its note."""
-        if not any(script in self.arrived for script in self.ledger.of_action("fill_column")):
+        if not self.steps("fill_column"):
             return
         for key, row in rows_of({"sale": self.hub.rows["sale"]}):
             writes = [write for write in self.ledger.writes if (key, "note") in write.cells]

@@ -21,6 +21,7 @@ PARTS = """SELECT DISTINCT ARRAY[meta->>'marker', relname::text]
 BEYOND = """SELECT ARRAY[e.site::text, concat_ws(' ', s.name, e.type, e.key, e.data, e.meta)]
               FROM gundb.stream_table s JOIN gundb.event e ON e.tableoid = s.relid
              WHERE NOT gundb.clock_covers(%s::gundb.clock, gundb.dot(e.site, gundb.stream_id(s.name), e.lane, e.seq))"""
+COLUMNS = "SELECT attname::text FROM pg_attribute WHERE attrelid = to_regclass('sale') AND NOT attisdropped"
 WARNINGS = "SELECT ARRAY[code, message] FROM gundb.problem WHERE status IN ('WARNING', 'CRITICAL')"
 # A dump cannot restore a foreign key that has orphans.
 ORPHANS = "SELECT id FROM line WHERE sale NOT IN (SELECT id FROM sale)"
@@ -110,6 +111,10 @@ class Database(Site):
 
     def warnings(self) -> list[tuple[str, str]]:
         return [(code, message) for code, message in self.ask(WARNINGS)]
+
+    def columns(self) -> frozenset[str]:
+        """Returns the columns of sale, which tell the steps that have run here."""
+        return frozenset(self.ask(COLUMNS))
 
     def ahead_of(self, other: "Database") -> list[tuple[str, str]]:
         """Returns the events that another site lacks, each as its author's id and a description."""

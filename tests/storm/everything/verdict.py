@@ -57,7 +57,8 @@ def sight_of(site: Database) -> Sight:
     pending = {Key(*row) for row in site.ask(PENDING)}
     listed = set(site.ask(LISTED)) if site.name == "hub" else set()
     withdrawn = site.entitled - site.scopes
-    return Sight(site.name, site.rows(), site.scopes, site.held, by_code(site.warnings()), pending, listed, withdrawn)
+    rows, warnings = site.rows(), by_code(site.warnings())
+    return Sight(site.name, rows, site.scopes, site.held, warnings, pending, listed, withdrawn, site.columns())
 
 
 def by_code(warnings: list[tuple[str, str]]) -> dict[str, str]:

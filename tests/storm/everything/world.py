@@ -23,7 +23,6 @@ from storm.server import holds_within, wait_until
 from storm.verdict import Finding
 from storm.world import Equipment, Options, World
 
-COLUMNS = "SELECT attname::text FROM pg_attribute WHERE attrelid = to_regclass('sale') AND NOT attisdropped"
 # The classes of SQLSTATEs by which a site refuses a write: constraints, races, rights, and the state of things.
 REFUSALS = ("2200H", "23", "40", "42501", "55000")
 
@@ -106,7 +105,7 @@ class EverythingWorld(World[Life]):
                 site.parts()
                 # A write is concurrent with the changes that its site holds back.
                 sure = frozenset(() if site.ask("SELECT 1 FROM gundb.pending") else site.seen)
-                columns = frozenset(site.ask(COLUMNS))
+                columns = site.columns()
                 context = json.dumps({"marker": marker})
                 results = site.ask(f"SET LOCAL gundb.context = '{context}'; SET LOCAL ROLE app; {sql}")
                 after = site.rows()
@@ -143,7 +142,7 @@ class EverythingWorld(World[Life]):
 
     def edit(self, dice: Dice) -> None:
         site = self.shop(dice)
-        column = "extra" if dice.chance("extra", 35) and "extra" in site.ask(COLUMNS) else "note"
+        column = "extra" if dice.chance("extra", 35) and "extra" in site.columns() else "note"
         # A step may drop the column in between.
         with suppress(psycopg.errors.UndefinedColumn):
             self.change(site, dice, "sale", f"UPDATE sale SET {column} = '{{text}}' WHERE id = {{id}}")
@@ -199,10 +198,8 @@ class EverythingWorld(World[Life]):
 
     def forget(self, dice: Dice) -> None:
         site = self.sites[dice.pick("site", ["hub", "district", "north"])]
-        # The row may have gone in between.
-        with suppress(psycopg.errors.NoDataFound):
-            if done := self.change(site, dice, "sale", "SELECT id FROM gundb.forget_all('{id}', '{{sale}}')"):
-                self.ledger.orders[str(done[1][0])] = done[0]
+        if done := self.change(site, dice, "sale", "SELECT id FROM gundb.forget_all('{id}', '{{sale}}')"):
+            self.ledger.orders[str(done[1][0])] = done[0]
 
     def tap(self, dice: Dice) -> None:
         """A write at the tablet, which has events and no tables."""
