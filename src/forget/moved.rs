@@ -11,6 +11,7 @@ use crate::tracking::table::{Part, Tracked};
 use gundb_core::definitions::ORDER_LIMITED;
 use gundb_core::forget::{self, Limit, Record, Target};
 use gundb_core::log::Log;
+use gundb_core::stream_name::group_of;
 use gundb_core::tracked::{CARRIED, DELETED, INSERTED, PAIRED, other_half};
 use gundb_core::{Event, StreamId};
 use pgrx::pg_sys::Oid;
@@ -168,8 +169,7 @@ pub fn elsewhere(log: &DatabaseLog, part: &Tracked, key: &str) -> Result<Option<
             found.insert(other.stream_name().to_owned());
         }
     }
-    let ids = orders.iter().map(|order| order.ids(log)).collect::<Result<Vec<_>>>()?.into_iter().flatten().collect();
-    let halves = other_halves(log, &whole, &ids)?.into_iter().map(|(stream, _)| stream.name);
+    let halves = other_halves(log, &whole, &ids_of(log, &orders)?)?.into_iter().map(|(stream, _)| stream.name);
     found.extend(halves.filter(|stream| stream != part.stream_name()));
     // A recall does not tell whether its order is limited. If it is not, its site gives orders in the other scopes.
     let is_recalled = !orders.is_empty() && orders.iter().all(|order| order.recalled_by.is_some());
@@ -182,6 +182,26 @@ pub fn with_late_changes(log: &DatabaseLog, scope: &StreamTable, order: &Record,
         return Ok(None);
     }
     Ok(spi::as_owner(|| tracked_by(own_stream(&scope.name, key)?))?.map(|tracked| tracked.table))
+}
+
+/// Returns the table whose row a move has taken from an order, and a later move has brought back to the order's scope.
+pub fn with_returned_row(scope: &StreamTable, order: &Record, key: &str) -> Result<Option<Oid>> {
+    if order.recalled_by.is_some() || group_of(&scope.name).is_none() {
+        return Ok(None);
+    }
+    // The caller's log may be open for one stream only.
+    let log = &DatabaseLog::for_reading()?;
+    if !may_have_come(log, scope.stream, key)? || forget::is_limited(log, order)? {
+        return Ok(None);
+    }
+    let Some(tracked) = spi::as_owner(|| tracked_by(own_stream(&scope.name, key)?))? else { return Ok(None) };
+    let ids = ids_of(log, &orders_for(log, scope.stream, key)?)?;
+    let has_escaped = other_halves(log, &tracked, &ids)?.iter().any(|(stream, _)| stream.stream != scope.stream);
+    Ok(has_escaped.then_some(tracked.table))
+}
+
+fn ids_of(log: &DatabaseLog, orders: &[Record]) -> Result<BTreeSet<Uuid>> {
+    Ok(orders.iter().map(|order| order.ids(log)).collect::<Result<Vec<_>>>()?.into_iter().flatten().collect())
 }
 
 /// Returns true if a row has come into a scope by a move, or may have done so before its events were dropped.

@@ -32,7 +32,12 @@ pub fn add_obstacles(log: &DatabaseLog, stream: &StreamTable, requests: &mut [Re
     let of_stream = || requests.iter().filter(|request| request.first.dot.stream == stream.stream);
     let mut keys = BTreeSet::new();
     let mut unrestored = BTreeSet::new();
-    let mut late = Vec::new();
+    let mut remarks = Vec::new();
+    let late = format!(
+        "late changes in {}, which the moved row lacks; repeat them there, then give the order for that scope again",
+        stream.name
+    );
+    let returned = format!("a move has brought the row back to {}; give the order again", stream.name);
     for Request { first, .. } in of_stream() {
         let Some(key) = &first.key else { continue };
         // Rows may refer to a new life of the key.
@@ -40,15 +45,15 @@ pub fn add_obstacles(log: &DatabaseLog, stream: &StreamTable, requests: &mut [Re
         keys.extend(is_gone.then(|| key.clone()));
         unrestored.extend((is_gone || first.decision != Some(Decision::Approve)).then(|| key.clone()));
         if !is_gone && first.decision != Some(Decision::Approve) && first.keep.is_empty() {
-            late.extend(log.reading(|| moved::with_late_changes(log, stream, first, key))?.map(|table| (key, table)));
+            let table = log.reading(|| moved::with_late_changes(log, stream, first, key))?;
+            remarks.extend(table.map(|table| (key, table, &late)));
+            let table = log.reading(|| moved::with_returned_row(stream, first, key))?;
+            remarks.extend(table.map(|table| (key, table, &returned)));
         }
     }
     let mut tables = log.reading(|| search(&stream.name, &keys, &unrestored))?.0;
-    for (key, table) in late {
-        let label = catalog::quoted_table(table)?;
-        let scope = &stream.name;
-        let remark = "which the moved row lacks; repeat them there, then give the order for that scope again";
-        tables.entry(key.clone()).or_default().insert(format!("{label} (late changes in {scope}, {remark})"));
+    for (key, table, remark) in remarks {
+        tables.entry(key.clone()).or_default().insert(format!("{} ({remark})", catalog::quoted_table(table)?));
     }
     let waiting = waiting_keys(stream.stream, of_stream().flat_map(|request| &request.records));
     for key in log.reading(|| catalog::noted_references(stream.stream))?.into_iter().filter_map(|event| event.key) {
