@@ -214,9 +214,14 @@ impl Reach {
         }
         let Referrers { children, mut reparented } = claims.referrers(&child)?;
         self.reparented.entry(table.to_u32()).or_default().append(&mut reparented);
-        let owners = children.iter().filter(|former| former.owns_key);
-        let owned = owners.flat_map(|it| it.lives.iter().map(|(life, _)| (it.part.stream_name(), &life.key)));
-        let owned = BTreeSet::from_iter(owned.map(|(stream, key)| (stream.to_owned(), key.clone())));
+        let mut owned = BTreeSet::new();
+        for FormerChild { part, lives, .. } in children.iter().filter(|former| former.owns_key) {
+            let Some((life, _)) = lives.first() else { continue };
+            // One site may have deleted the row while another has changed its key.
+            if forget::later_key(log, StreamId::of_name(part.stream_name()), &life.key)?.is_none() {
+                owned.insert((part.stream_name().to_owned(), life.key.clone()));
+            }
+        }
         for former in children {
             added.extend(self.add_former_child(log, &child, former, &owned, name)?);
         }
@@ -292,13 +297,12 @@ impl Reach {
             events.append(&mut former.events);
         }
         for (stream, key) in places {
-            let from = events.len();
-            events.append(&mut events_of_key(log, stream.stream, &key)?);
-            // One site has changed the key of a child, while another has deleted it or moved it to another scope.
-            let is_changed = foreign_key.is_some() && forget::later_key(log, stream.stream, &key)?.is_some();
-            if !is_changed {
-                self.add_order(log, &stream, tracked.table, &key, foreign_key)?;
+            // In this scope a row has left the key. If it is the child, the child's moves have led to it.
+            if foreign_key.is_some() && forget::later_key(log, stream.stream, &key)?.is_some() {
+                continue;
             }
+            self.add_order(log, &stream, tracked.table, &key, foreign_key)?;
+            events.append(&mut events_of_key(log, stream.stream, &key)?);
             for former in forget::former_keys(log, stream.stream, &key)? {
                 events.append(&mut match &former.target {
                     Target::Key(key) => {
@@ -309,10 +313,6 @@ impl Reach {
                 });
                 let (stream, table, action) = (Some(stream.clone()), tracked.table, Action::FormerKey);
                 self.push(Item { stream, table, key: former.key, events: former.events, action, foreign_key: None })?;
-            }
-            if is_changed {
-                let ids = BTreeSet::from_iter(events[from..].iter().map(|event| event.id));
-                self.add_ids(&stream, tracked.table, key, ids, foreign_key)?;
             }
         }
         let (is_present, values) = (row.is_some(), row.map_or_else(|| values_of_key(tracked, key), Ok)?);
@@ -348,23 +348,12 @@ impl Reach {
                 events.iter().map(|(_, id)| *id).filter(|id| self.earlier.insert((table.to_u32(), *id))).collect();
             if !ids.is_empty() {
                 added.push(Parent { events, ..Parent::default() });
-                self.add_ids(&stream, table, key, ids, foreign_key)?;
+                let (stream, events, foreign_key) =
+                    (Some(stream.clone()), ids.len() as u64, foreign_key.map(str::to_owned));
+                self.push(Item { stream, table, key, events, action: Action::Forget(Target::Ids(ids)), foreign_key })?;
             }
         }
         Ok(added)
-    }
-
-    /// Adds an order for some events of a key.
-    fn add_ids(
-        &mut self,
-        stream: &StreamTable,
-        table: Oid,
-        key: String,
-        ids: BTreeSet<Uuid>,
-        foreign_key: Option<&str>,
-    ) -> Result<()> {
-        let (stream, events, foreign_key) = (Some(stream.clone()), ids.len() as u64, foreign_key.map(str::to_owned));
-        self.push(Item { stream, table, key, events, action: Action::Forget(Target::Ids(ids)), foreign_key })
     }
 
     /// Adds a key of a stream, unless it was found before.
