@@ -220,7 +220,15 @@ impl<'c, C: Causality> History<'c, C> {
         let deletes: Vec<_> = standing().filter(|change| change.action == Action::Delete).collect();
         let inserts: Vec<_> = standing().filter(|change| matches!(change.action, Action::Insert(_))).collect();
         let lost = standing().filter(|change| change.write().is_some() && !change.closes && !fold.counts(change));
-        let lost = lost.filter(|write| !deletes.iter().rev().any(|delete| delete.knew_of(write, self.causality)));
+        let knew = |one: &Change, other: &Change| one.knew_of(other, self.causality);
+        let moves = Vec::from_iter(deletes.iter().filter(|delete| delete.departure.is_some()));
+        // A row that has come back, and leaves again, does not take along what its first move had missed.
+        let was_missed = |write: &Change, later: &Change| {
+            let has_ended = |first: &Change| inserts.iter().all(|insert| !knew(write, insert) || knew(first, insert));
+            let has_missed = |first: &Change| !knew(first, write) && !knew(write, first) && has_ended(first);
+            later.departure.is_some() && moves.iter().any(|first| has_missed(first) && knew(later, first))
+        };
+        let lost = lost.filter(|write| !deletes.iter().rev().any(|it| knew(it, write) && !was_missed(write, it)));
         let conflict = |write: &'a Change| {
             let is_its_life = |insert: &&Change| match write.action {
                 Action::Insert(_) => insert.id == write.id,
@@ -231,9 +239,7 @@ impl<'c, C: Causality> History<'c, C> {
             let delete = unknown.find(|delete| lives.iter().any(|insert| delete.has_seen(insert, self.causality)))?;
             Some(RowConflict::of_whole(ConflictKind::Deleted, delete, write))
         };
-        let moves = Vec::from_iter(deletes.iter().filter(|delete| delete.departure.is_some()));
         let missed = |delete: &&'a Change| {
-            let knew = |a: &Change, b| a.knew_of(b, self.causality);
             let moved = moves
                 .iter()
                 .find(|moved| delete.departure.is_none() && !knew(moved, delete) && !knew(delete, moved))?;

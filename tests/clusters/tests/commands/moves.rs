@@ -8,6 +8,7 @@ use gundb_clusters::Session;
 
 const CODES: &str = r#"SELECT concat('[', string_agg(DISTINCT code, ' '), ']') FROM gundb.problem WHERE "check" IN ('tables', 'conflicts')"#;
 const MOVE: &str = "UPDATE sale SET shop = 'south' WHERE id = 'n'";
+const MOVE_BACK: &str = "UPDATE sale SET shop = 'north' WHERE id = 'n'";
 
 /// Returns the commands that the problems with a code give, other than their queries.
 async fn commands(site: &Session, code: &str) -> Vec<String> {
@@ -36,6 +37,23 @@ async fn edit_that_a_move_has_missed_warns_and_only_the_hub_can_repeat_it() {
     for site in [hub, &north, &south] {
         until_says(site, CODES, "[]").await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn edit_that_a_move_has_missed_stays_listed_while_the_row_goes_back_and_forth() {
+    let firm = Firm::new(SCOPES).await;
+    let hub = &firm.hub;
+    let north = firm.shop("north", "north").await;
+    cut(&north).await;
+    north.run("UPDATE sale SET code = 'edited'").await;
+    hub.run(MOVE).await;
+    heal(&north).await;
+    for change in [MOVE_BACK, MOVE] {
+        hub.run(change).await;
+    }
+    hub.run("SELECT gundb.review_conflicts()").await;
+    assert_eq!(hub.value(CODES).await, "[write_lost_to_move]");
+    assert!(hub.value("SELECT max(other_value) FROM gundb.table_conflicts('sale')").await.contains("edited"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -227,6 +245,17 @@ async fn order_takes_a_child_that_has_got_its_first_key_back_in_another_scope() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn order_spares_a_stranger_that_has_left_the_key_of_a_child_in_another_scope() {
+    let firm = Firm::new(SCOPES).await;
+    let hub = &firm.hub;
+    hub.run("UPDATE line SET id = 'm' WHERE id = 'n'").await;
+    hub.run("INSERT INTO line VALUES ('n', 'secret')").await;
+    hub.run("SELECT gundb.forget_all('secret', '{sale}')").await;
+    assert_eq!(hub.number(OF_LINES).await, 3);
+    assert_eq!(hub.value(LINES).await, "[m:north]");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn order_takes_the_late_event_of_a_child_that_was_moved_and_deleted() {
     let firm = Firm::new(SCOPES).await;
     let hub = &firm.hub;
@@ -242,6 +271,25 @@ async fn order_takes_the_late_event_of_a_child_that_was_moved_and_deleted() {
     for site in [&south, hub] {
         until(site, &format!("SELECT ({OF_LINES}) = 0")).await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn order_stays_open_if_a_row_that_has_escaped_it_is_moved_back() {
+    let firm = Firm::new(SCOPES).await;
+    let hub = &firm.hub;
+    let district = firm.shop("district", "north,south").await;
+    forget_at_once(&firm).await;
+    cut(&district).await;
+    hub.run("SELECT gundb.forget_all('n', '{sale}')").await;
+    district.run(MOVE).await;
+    heal(&district).await;
+    let reasons = "SELECT concat(string_agg(reason, ' ')) FROM gundb.forgotten WHERE site = 'hub' AND key = 'sale/n'";
+    until_says(hub, reasons, "give the order at this site too").await;
+    hub.run(MOVE_BACK).await;
+    until_says(hub, reasons, "a move has brought the row back to scope/north").await;
+    hub.run("SELECT gundb.forget_all('n', '{sale}')").await;
+    until_destroyed(hub, &district).await;
+    assert_eq!(hub.value(SALES).await, "[secret:south:1]");
 }
 
 #[tokio::test(flavor = "multi_thread")]
