@@ -105,7 +105,10 @@ impl DroppedColumn {
     /// Returns true if neither this site nor the first had an event of a stream when it dropped the column.
     pub fn has_missed(&self, stream: StreamId, change: &Change) -> bool {
         let dot = change.mark.dot(stream);
-        self.drops.iter().all(|(site, run, seen)| (*site, *run) != (dot.site, dot.lane.run()) && !seen.covers(&dot))
+        // A derived id is that of a copy, such as a site makes of a forgotten row that it restores.
+        let is_copy = change.id.get_version() == Some(uuid::Version::Sha1);
+        let is_own = |site: &SiteId, run: &Run| *site == dot.site && (*run == dot.lane.run() || is_copy);
+        self.drops.iter().all(|(site, run, seen)| !is_own(site, run) && !seen.covers(&dot))
     }
 }
 

@@ -119,20 +119,25 @@ pub fn lacks_insert(part: &Tracked, key: &str, delete: &Change) -> Result<bool> 
         false if part.key.iter().any(|at| part.columns[*at].property == scoping.column) => Ok(true),
         false => Ok(insert_of(part, key, delete)?.is_some()),
     };
-    if !is_hub(part)? || is_found()? {
-        return Ok(false);
-    }
-    let is_of_group = |name: &String| group_of(name) == Some(&scoping.group);
+    Ok(is_hub(part)? && !is_found()? && has_all_scopes_since(part, &scoping.group, delete)?)
+}
+
+/// Returns true if this site is the hub, and the delete for the insert of a move is forgotten, or has never come.
+pub fn lacks_delete(part: &Tracked, insert: &Change) -> Result<bool> {
+    let Some(scoping) = part.scoping() else { return Ok(false) };
+    let is_found =
+        || find_half(part, &insert.id, &insert.mark.site).map(|half| half.is_some_and(|(_, key, _)| key.is_some()));
+    Ok(is_hub(part)? && !is_found()? && has_all_scopes_since(part, &scoping.group, insert)?)
+}
+
+/// Returns false if this site has left a scope, or may have dropped its events from the time of a change.
+fn has_all_scopes_since(part: &Tracked, group: &str, change: &Change) -> Result<bool> {
+    let is_of_group = |name: &String| group_of(name) == Some(group);
     let is_closed = |histories: &Histories| {
-        let covers = histories.cut.as_ref().is_some_and(|cut| delete.mark.hlc < cut.before);
+        let covers = histories.cut.as_ref().is_some_and(|cut| change.mark.hlc < cut.before);
         Ok((covers && !catalog::holes(Some(StreamId::of_name(&histories.stream.name)))?.is_empty()).then_some(()))
     };
     Ok(!catalog::left_streams()?.iter().any(is_of_group) && search(part, is_closed)?.is_none())
-}
-
-/// Returns true if this site is the hub, and no scope has the delete for the insert of a move.
-pub fn lacks_delete(part: &Tracked, insert: &Change) -> Result<bool> {
-    Ok(part.scoping().is_some() && is_hub(part)? && find_half(part, &insert.id, &insert.mark.site)?.is_none())
 }
 
 /// Returns true if the insert that belongs to a delete can no longer be on its way.
