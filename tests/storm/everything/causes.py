@@ -1,9 +1,12 @@
 """What must have happened for each warning, by the meaning that the manual gives its code."""
 
+import re
 from collections.abc import Iterator, Mapping
 
 from storm.everything.judge import Complaint, Fault, Sight
 from storm.everything.ledger import Key, Ledger, Write, rows_of, scope_of
+
+STUCK_ORDER = re.compile(r'Site "\w+" was CRITICAL at \S+ An order to forget cannot be carried out: [-0-9a-f, ]+\. ?')
 
 
 def false_alarms(ledger: Ledger, sights: Mapping[str, Sight], has_old_site: bool) -> Iterator[Complaint]:
@@ -43,7 +46,7 @@ def caused_codes(ledger: Ledger, sight: Sight, hub: Sight, has_old_site: bool) -
         ),
         "order_incomplete": ledger.orders and (ledger.restored or has_missed_rows(ledger) or has_cut_rows(ledger)),
         "order_stuck": needs_approval(ledger),
-        "site_critical": "An order to forget" in sight.warnings.get("site_critical", "") and needs_approval(ledger),
+        "site_critical": needs_approval(ledger) and not STUCK_ORDER.sub("", sight.warnings.get("site_critical", "")),
         "write_after_cut": ledger.is_cut and ledger.restored,
         "scope_not_sent": sight.withdrawn,
         # A follower converts its writes that the script's author had not seen, also in a scope that it has lost since.

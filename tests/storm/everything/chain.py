@@ -154,6 +154,9 @@ class Chain:
             warning = dict(site.warnings()).get("events_lost")
             if warning and ((is_cut_off and "takes them back" not in warning) or self.are_gone(site)):
                 self.story.append(f"{site.name}: -- gives up {site.ask('SELECT gundb.give_up_events()')} events")
+                held = site.parts() | self.hub.parts()
+                for write in self.ledger.writes:
+                    write.is_doomed |= write.site == site.name and not write.parts <= held
                 return True
         return False
 
