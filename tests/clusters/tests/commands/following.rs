@@ -364,17 +364,18 @@ async fn author_that_repeats_its_lost_step_warns_of_writes_to_what_it_has_droppe
 #[tokio::test(flavor = "multi_thread")]
 async fn author_that_repeats_its_lost_step_warns_only_of_its_writes_since_the_restore() {
     let mut pair = Pair::following().await;
-    pair.hub.run("UPDATE product SET name = 'early'").await;
+    pair.hub.run("UPDATE product SET name = 'early'; INSERT INTO product (id, name) VALUES (777, 'earlier')").await;
     let backup = pair.restart_hub(None).await;
     pair.migrate("ALTER TABLE product DROP name").await;
     pair.until_north("1 done").await;
     pair.cut().await;
     pair.restart_hub(Some(backup)).await;
-    pair.hub.run("INSERT INTO product (id, name) VALUES (777, 'late')").await;
+    pair.hub.run("UPDATE product SET name = 'late' WHERE id = 777").await;
     pair.heal().await;
     let codes = "SELECT concat(string_agg(code, ' ')) FROM gundb.problem WHERE code ~ '_written'";
     until_says(&pair.hub, codes, "dropped_column_written").await;
-    assert_eq!(pair.hub.rows("SELECT key FROM gundb.conflict WHERE kind = 'dropped'").await, [["777"]]);
+    let dropped = pair.hub.rows("SELECT key, other_value FROM gundb.conflict WHERE kind = 'dropped'").await;
+    assert_eq!(dropped, [["777", "late"]]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
