@@ -74,7 +74,7 @@ fn problem(tracked: &Tracked, Losses { loss, rows: count, .. }: &Losses) -> Resu
                 problem.advise("If a row has gone to two places, delete one of the two. It may be in gundb.pending.");
             with_commands(
                 problem,
-                "These sums count twice. Run this once, at one site:",
+                "Both moves have brought these amounts. Unless somebody has corrected the sums, run this once, at one site:",
                 commands(tracked, loss, corrections)?,
             )
         }

@@ -21,13 +21,9 @@ pub fn add<'h>(histories: &'h Histories, key: &str, history: &'h History, all: &
         if conflict.kind == ConflictKind::Deleted && conflict.winner.departure.is_some() {
             *loss = Some(Loss::ToMove);
         }
-        // A double move is found by its deletes. If a restore or a filter has taken one, only the inserts tell of it.
+        // A double move is found by its deletes. Where that fails, the inserts must warn of the sum.
         let RowConflict { kind, winner, other, .. } = conflict;
-        if *kind == ConflictKind::Twice
-            && winner.is_paired
-            && other.is_paired
-            && (trail::lacks_delete(tracked, winner)? || trail::lacks_delete(tracked, other)?)
-        {
+        if *kind == ConflictKind::Twice && winner.is_paired && other.is_paired && trail::is_untold(tracked, other)? {
             *kind = ConflictKind::Overlap;
         }
     }

@@ -11,7 +11,7 @@ use crate::tracking::table::declarations::own_sites;
 use crate::tracking::table::{Part, Tracked};
 use gundb_core::milliseconds::DAY_MS;
 use gundb_core::stream_name::group_of;
-use gundb_core::tracked::{Action, Change, Departure, other_half};
+use gundb_core::tracked::{Action, Change, Departure, RowConflict, other_half};
 use gundb_core::{SiteId, StreamId};
 use std::cell::RefCell;
 use uuid::Uuid;
@@ -122,12 +122,20 @@ pub fn lacks_insert(part: &Tracked, key: &str, delete: &Change) -> Result<bool> 
     Ok(is_hub(part)? && !is_found()? && has_all_scopes_since(part, &scoping.group, delete)?)
 }
 
-/// Returns true if this site is the hub, and the delete for the insert of a move is forgotten, or has never come.
-pub fn lacks_delete(part: &Tracked, insert: &Change) -> Result<bool> {
+/// Returns true if this site is the hub, and no open double move tells of the insert of a move between scopes. A
+/// delete may be missing or forgotten, or a person has closed the double move before the insert came.
+pub fn is_untold(part: &Tracked, insert: &Change) -> Result<bool> {
     let Some(scoping) = part.scoping() else { return Ok(false) };
-    let is_found =
-        || find_half(part, &insert.id, &insert.mark.site).map(|half| half.is_some_and(|(_, key, _)| key.is_some()));
-    Ok(is_hub(part)? && !is_found()? && has_all_scopes_since(part, &scoping.group, insert)?)
+    let is_told = || {
+        let Some((from, Some(key), delete)) = find_half(part, &insert.id, &insert.mark.site)? else { return Ok(false) };
+        with_histories(&from, Visibility::Latest, |histories| {
+            // A cut does not end a double move.
+            let whole = histories.history_under(None, histories.changes(&key)?);
+            let has_it = |one: &RowConflict| [one.winner.mark, one.other.mark].contains(&delete.mark);
+            Ok(delete.departure != Some(Departure::Scope) || whole.double_moves().iter().any(has_it))
+        })
+    };
+    Ok(is_hub(part)? && !is_told()? && has_all_scopes_since(part, &scoping.group, insert)?)
 }
 
 /// Returns false if this site has left a scope, or may have dropped its events from the time of a change.
