@@ -127,6 +127,12 @@ fn reach(call: Call) -> Result<Reach> {
             "If those events refer to the forgotten row, forget them by their own keys.",
         )?;
     }
+    for key in &reach.escaped {
+        warning_with_hint(
+            format!("another site has moved the row meanwhile, and given it the key \"{key}\""),
+            "The earlier order stays open until you forget that key too.",
+        )?;
+    }
     for (table, key) in &reach.reused {
         let message =
             format!("key \"{key}\" of {table} has had an unrelated earlier row, whose history is forgotten too");

@@ -9,10 +9,12 @@ use crate::catalog::{self, ForeignKey, Values};
 use crate::error::Result;
 use crate::forget::lives::{Life, Lives, events_of_key};
 use crate::forget::log::DatabaseLog;
+use crate::forget::moved;
 use crate::tracking::partitions::placement;
 use crate::tracking::past::forget::{are_readable, first_text, property_at, texts_of, values_of_key};
 use crate::tracking::table::Tracked;
 use gundb_core::fold::REVERTED;
+use gundb_core::forget::later_key;
 use gundb_core::tracked::{DELETED, INSERTED};
 use gundb_core::{Event, Hlc, StreamId};
 use std::collections::{BTreeMap, BTreeSet};
@@ -58,6 +60,38 @@ pub struct FormerChild {
     pub owns_key: bool,
     /// True if a row of another parent, or of none, has had the key too.
     pub has_others: bool,
+}
+
+/// The name of a stream, and a key in it.
+pub type Place = (String, String);
+
+impl FormerChild {
+    pub fn place(&self) -> Option<Place> {
+        self.lives.first().map(|(life, _)| (self.part.stream_name().to_owned(), life.key.clone()))
+    }
+}
+
+/// Returns the places of the children whose keys can be forgotten whole. `referring` has the places of all children.
+pub fn owned_places(
+    log: &DatabaseLog,
+    table: &Tracked,
+    children: &[FormerChild],
+    referring: &BTreeSet<Place>,
+) -> Result<BTreeSet<Place>> {
+    let mut owned = BTreeSet::new();
+    for former in children.iter().filter(|former| former.owns_key) {
+        let Some((stream, key)) = former.place() else { continue };
+        // The row may have gone to another scope with another parent.
+        let moves = BTreeSet::from_iter(former.lives.iter().flat_map(|(life, _)| moved::departures(life)));
+        let arrivals = if moves.is_empty() { Vec::new() } else { moved::arrivals(log, table, &moves)? };
+        // One site may have deleted the row while another has changed its key.
+        if arrivals.iter().all(|place| referring.contains(place))
+            && later_key(log, StreamId::of_name(&stream), &key)?.is_none()
+        {
+            owned.insert((stream, key));
+        }
+    }
+    Ok(owned)
 }
 
 /// The rows in a history that have referred to the parents.

@@ -164,8 +164,9 @@ pub fn elsewhere(log: &DatabaseLog, part: &Tracked, key: &str) -> Result<Option<
         return Ok(None);
     }
     for other in whole.all_parts()? {
+        let stream = StreamId::of_name(other.stream_name());
         let there = other.with_prefix(part.shown(key).to_owned());
-        if !log.events_of_key(StreamId::of_name(other.stream_name()), &there, 1)?.is_empty() {
+        if !log.events_of_key(stream, &there, 1)?.is_empty() && !is_new_row(log, &orders, stream, &there)? {
             found.insert(other.stream_name().to_owned());
         }
     }
@@ -174,6 +175,54 @@ pub fn elsewhere(log: &DatabaseLog, part: &Tracked, key: &str) -> Result<Option<
     // A recall does not tell whether its order is limited. If it is not, its site gives orders in the other scopes.
     let is_recalled = !orders.is_empty() && orders.iter().all(|order| order.recalled_by.is_some());
     Ok(Some(found).filter(|found| found.is_empty() || !is_recalled))
+}
+
+/// Returns true if the calls of all these orders have also forgotten a key of another stream, which has a new row since.
+fn is_new_row(log: &DatabaseLog, orders: &[Record], stream: StreamId, key: &str) -> Result<bool> {
+    let call = |order: &Record| order.with.unwrap_or(order.request);
+    let since = log.events_of_key(stream, key, usize::MAX)?.iter().map(|event| event.hlc).min();
+    let mut others = forget::requests(log.records()?);
+    others.retain(|other| other.first.dot.stream == stream && Some(other.first.hlc) < since);
+    // An order loses its key when it is done everywhere.
+    others.retain(|other| other.is_by_key() && other.first.key.as_ref().is_none_or(|it| it == key));
+    let is_beside = |order: &Record| others.iter().any(|other| call(order) == call(&other.first));
+    Ok(!orders.is_empty() && orders.iter().all(is_beside))
+}
+
+/// Returns true if each row of a key has gone on to another scope, under the same key.
+pub fn has_gone_on(log: &DatabaseLog, tracked: &Tracked, stream: StreamId, key: &str) -> Result<bool> {
+    for life in Lives::new(log, stream).of_key(key)? {
+        if !arrivals(log, tracked, &departures(&life))?.iter().any(|(_, later)| later == key) {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
+/// Returns the ids of the deletes by which moves have taken a row away.
+pub fn departures(life: &Life) -> BTreeSet<Uuid> {
+    life.events().filter(|event| event.kind == DELETED && is_paired(event)).map(|event| event.id).collect()
+}
+
+/// Returns the streams and keys to which the moves among these events have brought their rows, unless forgotten there.
+pub fn arrivals(log: &DatabaseLog, tracked: &Tracked, ids: &BTreeSet<Uuid>) -> Result<Vec<(String, String)>> {
+    let inserts = other_halves(log, tracked, ids)?.into_iter().filter(|(_, half)| half.kind == INSERTED);
+    Ok(inserts.filter_map(|(stream, insert)| Some((stream.name, insert.key?))).collect())
+}
+
+/// Returns the other keys under which moves have taken a row from the earlier orders for its key at these places.
+pub fn escaped_keys(log: &DatabaseLog, tracked: &Tracked, places: &[(StreamTable, String)]) -> Result<Vec<String>> {
+    let mut found = Vec::new();
+    for (stream, key) in places.iter().filter(|_| tracked.is_divided()) {
+        let Some(part) = tracked.part_in(&stream.name) else { continue };
+        let mut orders = orders_for(log, stream.stream, key)?;
+        orders.retain(|order| order.recalled_by.is_none());
+        if !orders.is_empty() && !is_limited(&part, &orders)? {
+            let keys = arrivals(log, tracked, &ids_of(log, &orders)?)?.into_iter().map(|(_, later)| later);
+            found.extend(keys.filter(|later| later != key).map(|later| part.shown(&later).to_owned()));
+        }
+    }
+    Ok(found)
 }
 
 /// Returns the table whose row lives in another scope, if the key of an order for one scope has changes that came late.

@@ -4,10 +4,10 @@
 
 use crate::catalog::{self, ForeignKey, StreamTable, Values};
 use crate::error::{Error, Failure, Result, state};
-use crate::forget::claims::{Claims, FormerChild, Parent, Referrers};
+use crate::forget::claims::{Claims, FormerChild, Parent, Place, Referrers, owned_places};
 use crate::forget::lives::{Lives, events_of_key};
 use crate::forget::log::DatabaseLog;
-use crate::forget::moved::{are_of_one_scope, former_places, is_past, may_have_come};
+use crate::forget::moved::{self, are_of_one_scope, former_places, is_past, may_have_come};
 use crate::pg::spi;
 use crate::tracking;
 use crate::tracking::past::forget::{key_of, property_at, tracked_by, values_of_key};
@@ -74,6 +74,8 @@ pub struct Reach {
     pub is_limited: bool,
     /// Tables and keys whose orders also cover earlier rows that have nothing to do with the key.
     pub reused: BTreeSet<(String, String)>,
+    /// The keys under which a row with the key has escaped an earlier order.
+    pub escaped: BTreeSet<String>,
     /// Histories of dropped tables in which a column has the key as its value.
     pub dropped: Vec<String>,
     /// Keys that the rows with the key have had before, and no other rows.
@@ -172,6 +174,7 @@ impl Reach {
         let (label, columns) = (catalog::rows_label(root.table)?, catalog::naming_columns(root.table)?);
         let key = &root.with_prefix(key.to_owned());
         let of_key = values_of_key(root, key)?;
+        self.escaped.extend(moved::escaped_keys(log, root, &places_of(log, root, key)?)?);
         let row = self.add_row(log, root, key, catalog::values_of_row(&label, &columns, &of_key)?, None)?;
         if !catalog::is_tracked(root.table)? {
             self.add_untracked(&catalog::key_as_foreign_key(root.table)?, &[of_key], None)?;
@@ -199,6 +202,7 @@ impl Reach {
             return self.add_untracked(foreign_key, &parents, name);
         };
         let mut added = Vec::new();
+        let first_item = self.items.len();
         if catalog::is_tracked(table)? {
             for (_, values) in foreign_key.rows(&parents, &catalog::naming_columns(table)?, ITEMS_MAX + 1)? {
                 added.extend(self.add_row(log, &child, &key_of(&child, &values)?, Some(values), name)?);
@@ -214,18 +218,33 @@ impl Reach {
         }
         let Referrers { children, mut reparented } = claims.referrers(&child)?;
         self.reparented.entry(table.to_u32()).or_default().append(&mut reparented);
-        let mut owned = BTreeSet::new();
-        for FormerChild { part, lives, .. } in children.iter().filter(|former| former.owns_key) {
-            let Some((life, _)) = lives.first() else { continue };
-            // One site may have deleted the row while another has changed its key.
-            if forget::later_key(log, StreamId::of_name(part.stream_name()), &life.key)?.is_none() {
-                owned.insert((part.stream_name().to_owned(), life.key.clone()));
-            }
-        }
+        let referring = BTreeSet::from_iter(children.iter().filter_map(FormerChild::place));
+        let owned = owned_places(log, &child, &children, &referring)?;
         for former in children {
             added.extend(self.add_former_child(log, &child, former, &owned, name)?);
         }
-        Ok(added)
+        self.note_namesakes(log, &child, first_item, &referring).map(|()| added)
+    }
+
+    /// Notes the keys among the items since `first_item` whose orders also cover a stranger in another scope.
+    fn note_namesakes(
+        &mut self,
+        log: &DatabaseLog,
+        child: &Tracked,
+        first_item: usize,
+        referring: &BTreeSet<Place>,
+    ) -> Result<()> {
+        let keys = BTreeSet::from_iter(referring.iter().map(|(_, key)| key));
+        for item in self.items[first_item..].iter().filter(|item| item.foreign_key.is_some() && item.events > 0) {
+            if let Some(stream) = &item.stream
+                && keys.contains(&item.key)
+                && !referring.contains(&(stream.name.clone(), item.key.clone()))
+                && !moved::has_gone_on(log, child, stream.stream, &item.key)?
+            {
+                self.reused.insert((catalog::quoted_table(child.table)?, child.shown(&item.key).to_owned()));
+            }
+        }
+        Ok(())
     }
 
     /// Lists the rows that refer to some parents by a declared reference.
@@ -325,7 +344,7 @@ impl Reach {
         log: &DatabaseLog,
         tracked: &Tracked,
         FormerChild { part, lives, owns_key, has_others }: FormerChild,
-        owned: &BTreeSet<(String, String)>,
+        owned: &BTreeSet<Place>,
         foreign_key: Option<&str>,
     ) -> Result<Vec<Parent>> {
         let (stream, table, mut added) = (stream_table(part.stream_name())?, tracked.table, Vec::new());
@@ -334,7 +353,6 @@ impl Reach {
         for (life, _) in lives {
             let key = life.key.clone();
             let whole_key = tracked.with_prefix(part.shown(&key).to_owned());
-            // The row may have gone to another scope with another parent.
             let is_owned = |(stream, key): (StreamTable, String)| owned.contains(&(stream.name, key));
             let owns_all = || places_of(log, tracked, &whole_key).map(|places| places.into_iter().all(is_owned));
             if owns_key && owns_all()? || self.found.contains(&(table.to_u32(), whole_key.clone())) {

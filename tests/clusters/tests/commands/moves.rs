@@ -1,6 +1,6 @@
 //! Rows that move between scopes, beside cut lines, clashes, restores and forgetting.
 
-use super::rights::restore_hub;
+use super::rights::{psql, restore_hub};
 use super::scopes::{Firm, LINES, SALES, SCOPES, cut, heal};
 use crate::scripted::{eventually, until};
 use crate::trust::{dump, until_says};
@@ -120,6 +120,28 @@ async fn restored_hub_that_repeats_a_move_warns_of_the_sum_that_counts_twice() {
     until_says(&hub, CODES, "[overlaps]").await;
     hub.run("UPDATE sale SET total = 1 WHERE id = 'n'; SELECT gundb.close_conflicts('sale')").await;
     until_says(&hub, CODES, "[]").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sum_that_doubles_after_its_double_move_was_closed_warns_again() {
+    let firm = Firm::new(SCOPES).await;
+    let north = firm.shop("north", "north").await;
+    let south = firm.shop("south", "south").await;
+    let code = firm.hub.value("SELECT gundb.recovery_code()").await;
+    let backup = dump(&firm.server, "hub");
+    firm.hub.run(MOVE).await;
+    until_says(&north, SALES, "[]").await;
+    until_says(&south, SALES, "n:south:1").await;
+    cut(&north).await;
+    let hub = restore_hub(&firm, &south, &code, &backup).await;
+    hub.run(MOVE).await;
+    heal(&north).await;
+    until_says(&hub, CODES, "[overlaps]").await;
+    hub.run("SELECT gundb.close_conflicts('sale'), gundb.close_conflicts('line')").await;
+    until_says(&hub, CODES, "[]").await;
+    heal(&south).await;
+    until_says(&hub, SALES, "n:south:2").await;
+    until_says(&hub, CODES, "[overlaps]").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -290,6 +312,25 @@ async fn order_stays_open_if_a_row_that_has_escaped_it_is_moved_back() {
     hub.run("SELECT gundb.forget_all('n', '{sale}')").await;
     until_destroyed(hub, &district).await;
     assert_eq!(hub.value(SALES).await, "[secret:south:1]");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn second_order_names_the_key_under_which_a_row_has_escaped() {
+    let firm = Firm::new(SCOPES).await;
+    let hub = &firm.hub;
+    let district = firm.shop("district", "north,south").await;
+    forget_at_once(&firm).await;
+    hub.run("DELETE FROM line WHERE id = 'n'").await;
+    until_says(&district, LINES, "[secret line:south]").await;
+    cut(&district).await;
+    hub.run("SELECT gundb.forget_all('n', '{sale}')").await;
+    district.run("UPDATE sale SET shop = 'south', id = 'later' WHERE id = 'n'").await;
+    heal(&district).await;
+    until_says(hub, "SELECT concat(reason) FROM gundb.forgotten WHERE site = 'hub'", "give the order at this").await;
+    let said = psql(&firm, "SELECT gundb.forget_preview('n', '{sale}')");
+    assert!(said.contains("given it the key \"later\""), "{said}");
+    hub.run("SELECT gundb.forget_all('later', '{sale}')").await;
+    until_destroyed(hub, &district).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

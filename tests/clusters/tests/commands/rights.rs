@@ -23,7 +23,7 @@ fn scopes(device: &Store) -> String {
 }
 
 /// Runs a statement at the hub, and returns all that psql prints.
-fn psql(firm: &Firm, statement: &str) -> String {
+pub(super) fn psql(firm: &Firm, statement: &str) -> String {
     let output = firm.server.client("psql").args(["-XAt", "-d", "hub", "-c", statement]).output().unwrap();
     String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
 }
