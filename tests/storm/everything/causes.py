@@ -98,7 +98,9 @@ def needs_approval(ledger: Ledger) -> bool:
     """
     shifts = [one for one in ledger.of_action("shift") if one.site == "south" and one.moved & ledger.forgotten()]
     is_late = any(shift.may_be_beside(order) for shift in shifts for order in ledger.orders.values())
-    return is_late or (ledger.has_withdrawn and "south" in forgotten_scopes(ledger))
+    # An order of north for the mall reaches south as a recall, if that scope is withdrawn.
+    recalled = {"south", "mall"} if any(order.site == "north" for order in ledger.orders.values()) else {"south"}
+    return is_late or (ledger.has_withdrawn and bool(recalled & forgotten_scopes(ledger)))
 
 
 def forgotten_scopes(ledger: Ledger) -> set[str | None]:
