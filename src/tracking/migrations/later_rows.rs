@@ -16,6 +16,7 @@ use crate::sql_function;
 use crate::state::step::{self, ChangedRow};
 use crate::state::{stream, transaction};
 use crate::tracking::capture::appender::Appender;
+use crate::tracking::capture::moves::trail;
 use crate::tracking::capture::trigger::write_all;
 use crate::tracking::past::histories::with_histories;
 use crate::tracking::scopes::streams::{Waiver, may_write};
@@ -256,6 +257,8 @@ unsafe fn passes_over(trigger: &pg_sys::TriggerData, moment: &Moment) -> Result<
         None if is_underinformed && (!tracked.is_divided() || event == pg_sys::TRIGGER_EVENT_DELETE) => true,
         None if moment.has_changed(&changes) => return Ok(moment.is_unproven || is_judged),
         None if is_judged => true,
+        // A site that had not run the step has moved a later row.
+        None if is_late() && trail::had_before(&part, &changes, |it, at| moment.passes_over(it, at).is_some())? => true,
         None => return Ok(false),
     };
     if is_change {

@@ -91,6 +91,23 @@ pub fn insert_of(part: &Tracked, key: &str, delete: &Change) -> Result<Option<(P
     Ok(search(part, find)?.map(|(part, insert)| (Place { part, key: key.to_owned() }, insert)))
 }
 
+/// Returns true if `fits` holds of the changes that a row had at a place from which moves have brought it.
+pub fn had_before(part: &Tracked, changes: &[Change], fits: impl Fn(&[Change], StreamId) -> bool) -> Result<bool> {
+    let is_arrival = |one: &Change| one.is_paired && matches!(one.action, Action::Insert(_));
+    let mut arrivals = Vec::from_iter(changes.iter().filter(|one| is_arrival(one)).cloned());
+    for _ in 0..MOVES_MAX {
+        let Some(insert) = arrivals.pop() else { break };
+        let Some((from, Some(key), _)) = find_half(part, &insert.id, &insert.mark.site)? else { continue };
+        let mut earlier = with_histories(&from, Visibility::Latest, |histories| histories.changes(&key))?;
+        earlier.retain(|one| one.mark.hlc < insert.mark.hlc);
+        if fits(&earlier, StreamId::of_name(from.stream_name())) {
+            return Ok(true);
+        }
+        arrivals.extend(earlier.into_iter().filter(is_arrival));
+    }
+    Ok(false)
+}
+
 /// Returns the place at which the row of a move lives now.
 pub fn row_after(part: &Tracked, key: &str, delete: &Change) -> Result<Option<Place>> {
     let mut next = insert_of(part, key, delete)?;

@@ -67,6 +67,23 @@ async fn script_is_rehearsed_and_leaves_later_rows_alone() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn late_script_passes_over_a_later_row_that_the_follower_has_moved() {
+    let pair = Pair::following().await;
+    let Pair { hub, north, .. } = &pair;
+    north.run("SELECT gundb.follow_schema('hub', 'shop', until => 1)").await;
+    pair.migrate("CREATE INDEX ON product (price)").await;
+    pair.until_north("1 done").await;
+    pair.migrate("UPDATE product SET price = 7 WHERE price = 0").await;
+    hub.run("INSERT INTO product (name, price) VALUES ('later', 0)").await;
+    until_says(north, PRODUCTS, "later:0").await;
+    north.run("UPDATE product SET id = id + 500 WHERE name = 'later'").await;
+    north.run("SELECT gundb.follow_schema('hub', 'shop')").await;
+    pair.until_north("2 done").await;
+    assert_eq!(north.value(PRODUCTS).await, "[lamp:40 later:0]");
+    until_says(hub, PROBLEMS, "[step_missed_write: Step 2 ran late at a follower, and left out 1 row").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn later_rows_of_other_tables_neither_mislead_a_script_nor_stop_a_step() {
     let pair = recording().await;
     let Pair { hub, north, .. } = &pair;
