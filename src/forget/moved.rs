@@ -177,7 +177,7 @@ pub fn elsewhere(log: &DatabaseLog, part: &Tracked, key: &str) -> Result<Option<
     Ok(Some(found).filter(|found| found.is_empty() || !is_recalled))
 }
 
-/// Returns true if the calls of all these orders have also forgotten a key of another stream, which has a new row since.
+/// Returns true if the call of each order has also forgotten a key of another stream, which has a new row since.
 fn is_new_row(log: &DatabaseLog, orders: &[Record], stream: StreamId, key: &str) -> Result<bool> {
     let call = |order: &Record| order.with.unwrap_or(order.request);
     let since = log.events_of_key(stream, key, usize::MAX)?.iter().map(|event| event.hlc).min();
