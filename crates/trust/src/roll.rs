@@ -19,7 +19,8 @@ pub fn roll<K: Keyring>(keyring: &K) -> Result<KnownSites, K::Error> {
     let admitted = register.admitted().filter(|admission| register.is_self(admission.dot.site));
     let met = register.known.keys().copied().chain(admitted.map(|admission| admission.data.site));
     let met = met.filter(|site| !register.is_self(*site)).collect();
-    Ok(KnownSites { met, authorities: &register.authorities() - &revoked, revoked, ..KnownSites::default() })
+    let (authorities, distrusted_by) = (&register.authorities() - &revoked, distrusted_by(&register));
+    Ok(KnownSites { met, authorities, revoked, distrusted_by, ..KnownSites::default() })
 }
 
 /// Returns true if a hello has come from a peer. With `expected`, only a site that has or had this key counts.
@@ -41,9 +42,12 @@ pub fn pushed_by_invited<K: Keyring>(keyring: &K) -> Result<BTreeSet<Vec<String>
 /// Returns the site that has last invited this one, if it did so with accept = own. It then ignores what this site
 /// defines.
 pub fn distrusting_inviter<K: Keyring>(keyring: &K) -> Result<Option<SiteId>, K::Error> {
-    let register = Register::read(keyring)?;
+    Ok(distrusted_by(&Register::read(keyring)?))
+}
+
+fn distrusted_by(register: &Register) -> Option<SiteId> {
     let last = register.admitted().find(|one| one.data.site == register.own && !register.is_self(one.dot.site));
-    Ok(last.filter(|admission| !admission.data.terms.accepts_any).map(|admission| admission.dot.site))
+    last.filter(|admission| !admission.data.terms.accepts_any).map(|admission| admission.dot.site)
 }
 
 /// The site that has last invited each site.

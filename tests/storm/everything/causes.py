@@ -1,12 +1,9 @@
 """What must have happened for each warning, by the meaning that the manual gives its code."""
 
-import re
 from collections.abc import Iterator, Mapping
 
 from storm.everything.judge import Complaint, Fault, Sight
 from storm.everything.ledger import Key, Ledger, Write, rows_of, scope_of
-
-STUCK_ORDER = re.compile(r'Site "\w+" was CRITICAL at \S+ An order to forget cannot be carried out: [-0-9a-f, ]+\. ?')
 
 
 def false_alarms(ledger: Ledger, sights: Mapping[str, Sight], has_old_site: bool) -> Iterator[Complaint]:
@@ -45,8 +42,6 @@ def caused_codes(ledger: Ledger, sight: Sight, hub: Sight, has_old_site: bool) -
             for write in ledger.writes
         ),
         "order_incomplete": ledger.orders and (ledger.restored or has_missed_rows(ledger) or has_cut_rows(ledger)),
-        "order_stuck": needs_approval(ledger),
-        "site_critical": needs_approval(ledger) and not STUCK_ORDER.sub("", sight.warnings.get("site_critical", "")),
         "write_after_cut": ledger.is_cut and ledger.restored,
         "scope_not_sent": sight.withdrawn,
         # A follower converts its writes that the script's author had not seen, also in a scope that it has lost since.
@@ -89,23 +84,6 @@ def has_cut_rows(ledger: Ledger) -> bool:
     deleted = {key for write in ledger.of_action("delete") for key in write.deleted}
     is_of_north = any(order.site == "north" for order in ledger.orders.values())
     return ledger.is_cut and is_of_north and bool(deleted & ledger.forgotten())
-
-
-def needs_approval(ledger: Ledger) -> bool:
-    """Returns whether south, whose word alone destroys nothing, may have given an order for the events of others.
-
-    It repeats an order that cannot pass a filter, and it gives one for a key that it has changed meanwhile.
-    """
-    shifts = [one for one in ledger.of_action("shift") if one.site == "south" and one.moved & ledger.forgotten()]
-    is_late = any(shift.may_be_beside(order) for shift in shifts for order in ledger.orders.values())
-    # An order of north for the mall reaches south as a recall, if that scope is withdrawn.
-    recalled = {"south", "mall"} if any(order.site == "north" for order in ledger.orders.values()) else {"south"}
-    return is_late or (ledger.has_withdrawn and bool(recalled & forgotten_scopes(ledger)))
-
-
-def forgotten_scopes(ledger: Ledger) -> set[str | None]:
-    forgotten = ledger.forgotten()
-    return {scope_of(row) for write in ledger.writes for key, row in rows_of(write.after) if key in forgotten}
 
 
 def has_orphans(sight: Sight) -> bool:

@@ -46,10 +46,15 @@ impl UpkeepInput {
         self.forget_after_ms.min(DAY_MS)
     }
 
-    /// Returns the time for which a straggler is left to its author. A distrusted site lets its inviter go first, also
-    /// if its clock is ahead: its own order for the event of another site would need approval there.
+    /// Returns the time for which a straggler is left to its author.
     fn left_to_author_ms(&self) -> u64 {
-        self.day_ms() + if self.is_distrusted { 2 * CLOCK_LEAD_MAX_MS } else { 0 }
+        self.day_ms() + self.left_to_inviter_ms()
+    }
+
+    /// A distrusted site lets its inviter go first, also if its clock is ahead: an order that began here would need
+    /// approval there for the events of other sites.
+    fn left_to_inviter_ms(&self) -> u64 {
+        if self.is_distrusted { 2 * CLOCK_LEAD_MAX_MS } else { 0 }
     }
 
     /// Returns the time of the next look at obstacles, whose end gives no notice.
@@ -70,6 +75,17 @@ struct Upkeep<'a, L> {
     situation: &'a UpkeepInput,
     next_ms: Option<u64>,
     orders: usize,
+}
+
+/// What has become of the other keys of a row.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum OtherKeys {
+    /// Nothing is left for this site to do.
+    Named,
+    /// They are left to other sites for now. The originals that lead to them must stay.
+    Left,
+    /// This site has just given orders for some.
+    Ordered,
 }
 
 /// Does what is due for the orders of a stream. Call it after the stream has got events, and at the time that it
@@ -133,7 +149,7 @@ impl<L: LogMut> Upkeep<'_, L> {
                 return self.log.hide(self.stream, &whole).map(|()| false);
             }
             let is_pending = self.situation.pending.contains(&record.id);
-            let may_destroy = !record.is_destroyed && !is_pending && record.hindrance().is_none();
+            let may_destroy = record.is_reviewed() && !record.is_destroyed && !is_pending && !record.is_hindered();
             if may_destroy && self.has_come(record.since_ms.saturating_add(self.situation.forget_after_ms)) {
                 let concerned = Concerned::read(self.log, &record)?;
                 if record.decision.is_none() && concerned.has_unrestored(self.log, request)? {
@@ -147,12 +163,12 @@ impl<L: LogMut> Upkeep<'_, L> {
             record.progress = match record.hindrance() {
                 _ if is_pending => Progress::Pending,
                 Some(hindrance) if !record.is_destroyed => hindrance,
-                _ if has_stragglers => Progress::Stragglers,
+                _ if has_stragglers || !record.is_reviewed() => Progress::Stragglers,
                 _ if !record.is_destroyed => Progress::Waiting,
                 _ if !record.is_settled => Progress::OpenTransaction,
                 _ => Progress::Destroyed,
             };
-            if is_pending || !record.is_settled {
+            if is_pending || record.is_reviewed() && !record.is_settled {
                 let is_blocked = is_pending || self.situation.open_since_ms.is_some();
                 self.wake_at(self.situation.now_ms + if is_blocked { LOOK_AGAIN_MS } else { 0 });
             }
@@ -200,8 +216,11 @@ impl<L: LogMut> Upkeep<'_, L> {
         {
             return self.log.put_record(&Record { key, is_key_inferred: true, ..first.clone() }).map(|()| false);
         }
-        if !record.is_hindered() && self.follow_changed_keys(request, record, originals())? {
-            return Ok(false);
+        match self.follow_changed_keys(request, record, originals())? {
+            OtherKeys::Named => {}
+            OtherKeys::Ordered => return Ok(false),
+            // Orders that wait must not keep the others from their turn.
+            OtherKeys::Left => (record.reviewed_ms, self.orders) = (None, self.orders - 1),
         }
         let named = concerned.named_by(&request.records, |other| other.dot.site == site);
         concerned.events.retain(|event| event.dot.site == site && !named.contains(&event.id));
@@ -223,34 +242,35 @@ impl<L: LogMut> Upkeep<'_, L> {
         give(self.log, self.stream, order, request, self.situation.now_ms)
     }
 
-    /// Forgets a row under the other keys that the site of the request did not know. Returns true if there are any.
+    /// Forgets a row under the other keys that the site of the request did not know.
     ///
     /// Any site follows the former keys whose events that site has dropped. The keys of a straggler are followed by
-    /// its author, and by the site of the request, for authors that lack the request.
+    /// its author, by the site of the request, by a site that names it, and by one that distrusts the order for it.
     fn follow_changed_keys<'e>(
         &mut self,
         request: &Request,
         record: &Record,
         originals: impl Iterator<Item = &'e Event>,
-    ) -> Result<bool, L::Error> {
+    ) -> Result<OtherKeys, L::Error> {
         let (first, site, now_ms) = (&request.first, self.log.site(), self.situation.now_ms);
         let may_follow = first.id == first.request && request.suspect(first).is_none();
-        if !may_follow || first.key.is_none() || first.decision.is_some() {
-            return Ok(false);
+        if !may_follow || first.key.is_none() || first.decision.is_some() || record.is_hindered() {
+            return Ok(OtherKeys::Named);
         }
-        let Some(order) = self.log.event(&first.dot)? else { return Ok(false) };
+        let Some(order) = self.log.event(&first.dot)? else { return Ok(OtherKeys::Named) };
         let context = self.log.epoch_clock(&order.epoch_id())?.unwrap_or_default();
         let (seen, mut stragglers): (Vec<&Event>, _) = originals
             .filter(|event| event.key == first.key)
             .partition(|event| has_seen(&order, &context, &event.dot, event.hlc));
-        stragglers.retain(|event| record.id != first.id && [event.dot.site, first.dot.site].contains(&site));
+        let follows_all = !record.is_trusted || [first.dot.site, record.dot.site].contains(&site);
+        stragglers.retain(|event| record.id != first.id && (follows_all || event.dot.site == site));
         let mut others = other_keys(self.log, stragglers.into_iter().cloned().collect(), Follow::EarlierAndLater)?;
         others.extend(other_keys(
             self.log,
             seen.into_iter().cloned().map(Carried::as_insert).collect(),
             Follow::Earlier,
         )?);
-        let mut has_given = false;
+        let mut outcome = OtherKeys::Named;
         for other in &others {
             let (key, events) = match &other.target {
                 Target::Key(key) => (Some(key.clone()), self.log.events_of_key(self.stream, key, usize::MAX)?),
@@ -259,13 +279,22 @@ impl<L: LogMut> Upkeep<'_, L> {
             // Events that their table refuses to shorten keep their keys.
             let named = self.log.names(self.stream, &events.iter().map(|event| event.id).collect())?;
             let Some(some) = events.iter().find(|event| !named.iter().any(|(id, _)| *id == event.id)) else { continue };
+            if self.situation.is_distrusted && first.dot.site != site {
+                let are_own = events.iter().all(|event| event.dot.site == site);
+                let left_ms =
+                    if are_own { self.situation.left_to_inviter_ms() } else { self.situation.left_to_author_ms() };
+                if !self.has_come(record.since_ms + left_ms) {
+                    outcome = outcome.max(OtherKeys::Left);
+                    continue;
+                }
+            }
             let id = Uuid::new_v5(&some.id, &[site.0.into_bytes(), u128::from(now_ms).to_be_bytes()].concat());
             let (keep, with) = (first.keep.clone(), first.with.or(Some(first.request)));
             let order = Order { key, events: left_of(&events, &Keep::read(&keep)), keep, with, ..Order::default() };
             give(self.log, self.stream, order, id, now_ms)?;
-            has_given = true;
+            outcome = OtherKeys::Ordered;
         }
-        Ok(has_given)
+        Ok(outcome)
     }
 
     /// Returns whether a time has come; if not, asks to be called then.

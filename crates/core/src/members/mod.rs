@@ -47,7 +47,7 @@ pub use receipt::ReceiptLine;
 pub use restored::state_and_reason;
 pub use retirement::{Retirement, retired};
 pub use stability::Stability;
-pub use standing::{DECLARED, ErasureState};
+pub use standing::{DECLARED, ErasureState, approve_command, restore_command};
 
 /// Facts about other sites that are not in their events.
 #[derive(Debug, Clone, Default)]
@@ -62,6 +62,8 @@ pub struct KnownSites {
     pub authorities: BTreeSet<SiteId>,
     /// Sites that are revoked.
     pub revoked: BTreeSet<SiteId>,
+    /// The site that has invited this one with accept = own.
+    pub distrusted_by: Option<SiteId>,
 }
 
 /// All known sites, with their last acknowledgements.
@@ -95,8 +97,9 @@ impl Members {
             }
             sites.insert(site, last);
         }
-        let recalls = recalls::StoredRecall::all(log, &clock, &roll)?;
-        Ok(Members { own, clock, roll, sites, recalls, kept: log.kept_states()?, was_restored: restored })
+        let (recalls, kept) = (Vec::new(), log.kept_states()?);
+        let members = Members { own, clock, roll, sites, recalls, kept, was_restored: restored };
+        Ok(Members { recalls: recalls::StoredRecall::all(log, &members)?, ..members })
     }
 
     /// Returns all known sites, also the retired ones.

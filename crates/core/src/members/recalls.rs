@@ -9,10 +9,10 @@
 
 use std::collections::BTreeSet;
 
-use super::{Acknowledgement, ErasureState, KnownSites, Members};
+use super::{Acknowledgement, ErasureState, Members};
 use crate::forget::{Decision, Progress, Recall, Record, Request, Unanswered, requests};
 use crate::log::Log;
-use crate::{Clock, Dot, Event, SiteId};
+use crate::{Dot, Event, SiteId};
 
 /// A recall that this site holds.
 #[derive(Debug, Clone)]
@@ -33,12 +33,15 @@ enum State {
     /// The site holds the order, or orders of the request name all of the events that it holds.
     Answered,
     Unanswered,
+    /// The site's inviter is to answer first.
+    Deferred,
     /// The recall does not count here.
     Refused,
 }
 
 impl StoredRecall {
-    pub fn all<L: Log>(log: &L, clock: &Clock, roll: &KnownSites) -> Result<Vec<StoredRecall>, L::Error> {
+    pub fn all<L: Log>(log: &L, members: &Members) -> Result<Vec<StoredRecall>, L::Error> {
+        let Members { clock, roll, .. } = members;
         let recalls = Recall::all(log)?;
         let requests = if recalls.is_empty() { Vec::new() } else { requests(log.records()?) };
         let mut all = Vec::new();
@@ -54,9 +57,9 @@ impl StoredRecall {
                 match recall.unnamed(log, request)?.as_slice() {
                     [] if request.is_none() => State::Dropped,
                     [] => State::Answered,
-                    _ if is_authority => State::Unanswered,
+                    events if is_authority => members.turn_to_answer(&dot, events),
                     events if !roll.revoked.contains(&dot.site) && are_all_of(log, dot.site, events)? => {
-                        State::Unanswered
+                        members.turn_to_answer(&dot, events)
                     }
                     _ => State::Refused,
                 }
@@ -78,6 +81,7 @@ impl StoredRecall {
             State::Lost | State::Dropped => Some(Progress::Destroyed),
             State::Answered => Some(request.map_or(Progress::Pending, Request::progress)),
             State::Unanswered => Some(Progress::Pending),
+            State::Deferred => Some(Progress::Stragglers),
             State::Refused => Some(Progress::Refused),
         }
     }
@@ -116,6 +120,21 @@ impl Acknowledgement {
 }
 
 impl Members {
+    /// A distrusted site lets its inviter answer a relayed recall first. Its own order for the events of other sites
+    /// would need approval there, as long as the inviter has none.
+    fn turn_to_answer(&self, recall: &Dot, events: &[Event]) -> State {
+        let has_had_turn = |last: &Acknowledgement| match last.statement.progress_of_recall(recall) {
+            Some(progress) => ![Progress::Pending, Progress::Stragglers].contains(&progress),
+            None => last.holds(recall) && !events.iter().any(|event| last.holds(&event.dot)),
+        };
+        let is_awaited =
+            |inviter| !self.is_gone(inviter) && !self.last_acknowledgement(inviter).is_some_and(has_had_turn);
+        let is_deferred = self.roll.distrusted_by.is_some_and(is_awaited)
+            && !self.has_met(recall.site)
+            && events.iter().any(|event| event.dot.site != self.own);
+        if is_deferred { State::Deferred } else { State::Unanswered }
+    }
+
     /// Returns the recalls that this site has to answer.
     pub fn unanswered(&self) -> Vec<Unanswered> {
         let due = self.recalls.iter().filter(|held| held.state == State::Unanswered);

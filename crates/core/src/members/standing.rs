@@ -315,11 +315,13 @@ fn stuck_order(requests: &[Request], tool: Tool, name: impl Fn(SiteId) -> String
     })
 }
 
-pub(super) fn approve_command(id: Uuid, tool: Tool) -> String {
+/// Returns the command that approves an order.
+pub fn approve_command(id: Uuid, tool: Tool) -> String {
     tool.call("approve_forgetting", "forgotten approve", &id.to_string())
 }
 
-pub(super) fn restore_command(id: Uuid, tool: Tool) -> String {
+/// Returns the command that undoes an order.
+pub fn restore_command(id: Uuid, tool: Tool) -> String {
     tool.call("restore_forgotten", "forgotten restore", &id.to_string())
 }
 

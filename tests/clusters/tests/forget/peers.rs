@@ -1,7 +1,7 @@
 //! Peers that are not trusted, not honest or lost, and writers beside an order.
 
 use super::disks::gundb;
-use crate::scripted::{carry, until};
+use crate::scripted::{carry, eventually, until};
 use gundb_clusters::machine::Machine;
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres, Session};
@@ -21,6 +21,14 @@ async fn site(server: &Cluster, name: &str) -> Session {
     let site = server.database(name).await;
     site.run("SELECT gundb.set_site_name(current_database()), gundb.create_stream('s')").await;
     site.run(r#"SELECT gundb.create_view('v', 's', '{"n": {"fold": "sum", "value": "qty"}}')"#).await;
+    site
+}
+
+async fn invited(server: &Cluster, hub: &Session, name: &str, accept: &str) -> Session {
+    let address = url(server.home(), "", "hub").replace("//@", "//");
+    let code = hub.value(&format!("SELECT gundb.invite('{name}', '{address}', accept => '{accept}')")).await;
+    let site = server.database(name).await;
+    site.run(&format!("SELECT gundb.join('{code}')")).await;
     site
 }
 
@@ -66,10 +74,7 @@ async fn device_leaves_the_late_event_of_another_site_to_its_hub() {
     let server = Cluster::start(&Postgres::fifteen(), &[("gundb.forget_after", "0")]);
     let hub = site(&server, "hub").await;
     let van = site(&server, "van").await;
-    let till = server.database("till").await;
-    let address = url(server.home(), "", "hub").replace("//@", "//");
-    let code = hub.value(&format!("SELECT gundb.invite('till', '{address}', accept => 'own')")).await;
-    till.run(&format!("SELECT gundb.join('{code}')")).await;
+    let till = invited(&server, &hub, "till", "own").await;
     // The order keeps its key while it waits for a member.
     carry(&van, &hub).await;
     hub.run(ANN).await;
@@ -84,6 +89,67 @@ async fn device_leaves_the_late_event_of_another_site_to_its_hub() {
         until(site, DESTROYED).await;
     }
     assert_eq!(till.number("SELECT count(*) FROM s WHERE site = gundb.site_id()").await, 0);
+}
+
+#[tokio::test]
+async fn device_leaves_the_key_that_it_has_changed_to_its_hub() {
+    const TABLE: &str = "CREATE TABLE t (k int PRIMARY KEY, name text)";
+    let server = Cluster::start(&Postgres::fifteen(), &[("gundb.forget_after", "0")]);
+    let hub = site(&server, "hub").await;
+    let van = site(&server, "van").await;
+    hub.run(&format!("{TABLE}; INSERT INTO t VALUES (17, 'Ann'); SELECT gundb.track_table('t')")).await;
+    let till = invited(&server, &hub, "till", "own").await;
+    until(&till, "SELECT gundb.sync_now('hub')").await;
+    till.run(&format!("{TABLE}; SELECT gundb.track_table('t')")).await;
+    carry(&hub, &van).await;
+    van.run("SELECT gundb.forget('t', '17')").await;
+    till.run("UPDATE t SET k = 30").await;
+    until(&hub, "SELECT k = 30 FROM t").await;
+    hub.run("UPDATE t SET name = 'Anna'").await;
+    until(&till, "SELECT name = 'Anna' FROM t").await;
+    // The till is the first to hear of the order.
+    carry(&van, &till).await;
+    until(&hub, "SELECT count(*) > 0 FROM gundb.forgotten").await;
+    carry(&van, &hub).await;
+    for site in [&hub, &till] {
+        until(site, "SELECT count(*) = 0 FROM gundb.event e WHERE e::text ~ 'Ann'").await;
+        until(site, DESTROYED).await;
+    }
+}
+
+#[tokio::test]
+async fn device_leaves_a_relayed_recall_to_its_hub() {
+    let server = Cluster::start(&Postgres::fifteen(), &[("gundb.forget_after", "0")]);
+    let hub = site(&server, "hub").await;
+    let till = invited(&server, &hub, "till", "own").await;
+    let north = invited(&server, &hub, "north", "any").await;
+    let carry_definitions = async |from: &Session, to: &Session| {
+        let bundle = from.value("SELECT gundb.export_bundle('{*, !s}')").await;
+        to.run(&format!("SELECT gundb.import_bundle('{bundle}')")).await;
+    };
+    let has = |text: &str| format!("SELECT count(*) > 0 FROM gundb.definition d WHERE d::text ~ '{text}'");
+    until(&north, "SELECT to_regclass('s') IS NOT NULL").await;
+    north.run(ANN).await;
+    until(&till, "SELECT count(*) = 1 FROM gundb.event WHERE key = 'ann'").await;
+    hub.run("SELECT gundb.grant_peer('gundb_north', '{*, !s}', '{*, !s}', 'any')").await;
+    north.run("SELECT gundb.pause_peer('hub')").await;
+    until(&north, "SELECT bool_or(state = 'paused') FROM gundb.peer_status").await;
+    north.run("SELECT gundb.forget('s', 'ann')").await;
+    until(&north, &has("heard")).await;
+    carry_definitions(&north, &hub).await;
+    eventually(async || {
+        carry_definitions(&hub, &north).await;
+        (north.value(&has("EventsRecalled")).await != "t").then(|| "no recall".to_owned())
+    })
+    .await;
+    // The till is the first to get the recall, and says that it waits.
+    carry_definitions(&north, &till).await;
+    until(&hub, &has("late_events")).await;
+    carry_definitions(&north, &hub).await;
+    for site in [&hub, &till] {
+        until(site, "SELECT count(*) = 0 FROM s WHERE s::text ~ 'Ann'").await;
+        until(site, DESTROYED).await;
+    }
 }
 
 #[tokio::test]
