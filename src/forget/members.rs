@@ -2,7 +2,7 @@
 
 use crate::error::{Error, Result, state};
 use crate::forget::log::DatabaseLog;
-use crate::forget::referring;
+use crate::forget::{referring, reparented};
 use crate::log::run;
 use crate::monitoring::{ensure_readable, finding_row, sees_all};
 use crate::pg::attempt::short_lock_timeout;
@@ -257,5 +257,6 @@ pub fn check_forgotten() -> Result<Finding> {
     let upcasts =
         |stream| log.table(stream).map_or_else(|| Ok(Upcasts::default()), |table| catalog::upcasts(&table.name));
     let _limited = short_lock_timeout();
-    members::with_moved_values(finding, log, &requests, Tool::Sql, upcasts)
+    let finding = members::with_moved_values(finding, log, &requests, Tool::Sql, upcasts)?;
+    Ok(finding.with_problems(Check::Forgotten, reparented::problems(log, &requests)?))
 }

@@ -71,6 +71,13 @@ pub fn foreign_keys_to(parent: Oid) -> Result<Vec<ForeignKey>> {
     foreign_keys(statement, parent)
 }
 
+/// Returns the tables to which a table or its partitions refer by foreign keys.
+pub fn referred_tables(child: Oid) -> Result<Vec<Oid>> {
+    let statement = "SELECT DISTINCT confrelid FROM pg_constraint
+                      WHERE contype = 'f' AND conparentid = 0 AND $1 IN (conrelid, pg_partition_root(conrelid))";
+    Query::caller(Mode::Read).rows(statement, &[arg::oid(child)], |row| row.oid(1))
+}
+
 /// Returns a reference without a constraint as a foreign key. Each pair has the positions of the child's and the
 /// parent's column, and their operator of equality.
 pub fn as_foreign_key(child: Oid, parent: Oid, pairs: &[(usize, usize, String)]) -> Result<ForeignKey> {

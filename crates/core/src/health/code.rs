@@ -174,7 +174,7 @@ codes! {
     OrderStuck = "order_stuck", "An order to forget cannot be carried out";
     OrderIncomplete = "order_incomplete", "An order has not forgotten everything";
     OrderOverdue = "order_overdue", "An order to forget has been open for weeks";
-    OrderDropsValues = "order_drops_values", "An order drops values that it was meant to keep";
+    OrderDropsValues = "order_drops_values", "An order takes values that were meant to stay";
     TransactionTooLong = "transaction_too_long", "An open transaction holds up acknowledgements";
     RetentionGap = "retention_gap", "Events are missing that a peer has dropped";
     TableIncomplete = "table_incomplete", "A table has not fully arrived";

@@ -22,6 +22,11 @@ const SCRIPT: Script = Script {
             "SELECT DISTINCT state FROM gundb.forgotten WHERE site = current_database() AND stream ^@ '$case.' AND ",
         ),
         ("PREVIEW(", "SELECT \"table\", row_key, events, action FROM gundb.forget_preview("),
+        (
+            "TAKEN",
+            "SELECT DISTINCT key COLLATE \"C\" FROM gundb.forgotten JOIN gundb.problem ON subject = id::text
+              WHERE code = 'order_drops_values' AND stream ^@ '$case.' ORDER BY 1",
+        ),
         ("SHOWING ", "SELECT count(*) FROM gundb.event e WHERE e::text ~ "),
         ("STATES", "SELECT site, state FROM gundb.forgotten WHERE stream = '$case' ORDER BY ordered, site"),
         ("STATE", "SELECT DISTINCT state FROM gundb.forgotten WHERE stream = '$case' AND site = current_database()"),
