@@ -2,7 +2,7 @@
 
 use crate::catalog;
 use crate::error::Result;
-use crate::log::run;
+use crate::log::{heads, run};
 use crate::pg::scan::{EventScan, Visibility};
 use crate::state::stream;
 use crate::tracking::past::histories::{Histories, change, with_histories};
@@ -12,8 +12,9 @@ use crate::tracking::table::{Part, Tracked};
 use gundb_core::milliseconds::DAY_MS;
 use gundb_core::stream_name::group_of;
 use gundb_core::tracked::{Action, Change, Departure, RowConflict, other_half};
-use gundb_core::{SiteId, StreamId};
+use gundb_core::{Clock, Dot, SiteId, StreamId};
 use std::cell::RefCell;
+use std::collections::BTreeSet;
 use uuid::Uuid;
 
 /// Maximum moves that are followed. Wrong clocks or forged events could make a circle.
@@ -95,15 +96,15 @@ pub fn insert_of(part: &Tracked, key: &str, delete: &Change) -> Result<Option<(P
 pub fn had_before(part: &Tracked, changes: &[Change], fits: impl Fn(&[Change], StreamId) -> bool) -> Result<bool> {
     let is_arrival = |one: &Change| one.is_paired && matches!(one.action, Action::Insert(_));
     let mut arrivals = Vec::from_iter(changes.iter().filter(|one| is_arrival(one)).cloned());
-    for _ in 0..MOVES_MAX {
-        let Some(insert) = arrivals.pop() else { break };
+    let mut met = BTreeSet::from_iter(arrivals.iter().map(|one| one.id));
+    while let Some(insert) = arrivals.pop() {
         let Some((from, Some(key), _)) = find_half(part, &insert.id, &insert.mark.site)? else { continue };
         let mut earlier = with_histories(&from, Visibility::Latest, |histories| histories.changes(&key))?;
         earlier.retain(|one| one.mark.hlc < insert.mark.hlc);
         if fits(&earlier, StreamId::of_name(from.stream_name())) {
             return Ok(true);
         }
-        arrivals.extend(earlier.into_iter().filter(is_arrival));
+        arrivals.extend(earlier.into_iter().filter(|one| is_arrival(one) && met.insert(one.id)));
     }
     Ok(false)
 }
@@ -168,5 +169,29 @@ fn has_all_scopes_since(part: &Tracked, group: &str, change: &Change) -> Result<
 /// Returns true if the insert that belongs to a delete can no longer be on its way.
 pub fn is_overdue(delete: &Change) -> Result<bool> {
     let (site, at_ms) = (&delete.mark.site, delete.mark.hlc.millis());
-    Ok(own_sites()?.contains(site) || at_ms + DAY_MS < run::now_ms() || catalog::has_synced_since(site, at_ms)?)
+    Ok(own_sites()?.contains(site)
+        || at_ms + DAY_MS < run::now_ms()
+        || catalog::has_synced_since(site, at_ms)?
+        || has_rest_of_run(delete)?)
+}
+
+/// Returns true if the author of a change has written in a later run, and had no more of the change's run than is here.
+/// So a site that is no direct peer shows what it has lost in a restore.
+fn has_rest_of_run(change: &Change) -> Result<bool> {
+    let (author, run) = (change.mark.site, change.mark.lane.run());
+    let (mut held, mut later) = (Clock::new(), BTreeSet::new());
+    let is_whole = heads::each_now(Visibility::Latest, |table, site, lane, head| {
+        if site == author && lane.run() == run {
+            held.advance(&Dot { site, stream: table.stream, lane, seq: head.seq });
+        } else if site == author && head.hlc > change.mark.hlc {
+            later.insert((lane.run(), head.epoch));
+        }
+    })?;
+    let lacks_none = |had: Clock| had.of_site(author).difference(&held).iter().all(|head| head.lane.run() != run);
+    for (later_run, epoch) in later.into_iter().filter(|_| is_whole) {
+        if catalog::epoch_clock(&author, later_run, epoch)?.is_some_and(lacks_none) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }

@@ -76,7 +76,8 @@ async fn late_script_passes_over_a_later_row_that_the_follower_has_moved() {
     pair.migrate("UPDATE product SET price = 7 WHERE price = 0").await;
     hub.run("INSERT INTO product (name, price) VALUES ('later', 0)").await;
     until_says(north, PRODUCTS, "later:0").await;
-    north.run("UPDATE product SET id = id + 500 WHERE name = 'later'").await;
+    let change = "UPDATE product SET id = id + 500 WHERE name = 'later'";
+    north.run(&format!("DO $$BEGIN FOR i IN 0 .. 1000 LOOP {change}; COMMIT; END LOOP; END$$")).await;
     north.run("SELECT gundb.follow_schema('hub', 'shop')").await;
     pair.until_north("2 done").await;
     assert_eq!(north.value(PRODUCTS).await, "[lamp:40 later:0]");
