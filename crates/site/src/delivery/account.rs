@@ -141,6 +141,8 @@ impl<L: RetainedLog> Site<'_, L> {
         let (is_sent, is_brought, is_relay) =
             (any(PeerLink::sends), any(PeerLink::brings), !upstream.others.is_empty());
         let is_blocked = is_relay && !any(PeerLink::relays);
+        let is_unsent_scope = shared.kind == Kind::Scope && !is_sent;
+        let is_withdrawn = is_unsent_scope && !is_brought;
         let comes_back = upstream.links.iter().any(|link| link.accepts_any && link.brings(&stream));
         if is_sent && comes_back && !is_blocked {
             return Ok(None);
@@ -152,16 +154,18 @@ impl<L: RetainedLog> Site<'_, L> {
         let missing = confirmed.restrict(|site, other| other == id && is_own(&site) && is_brought && !comes_back);
         // A large clock leaves out the streams that its link no longer carries.
         let needs_hub = (!is_sent || is_blocked) && !held.difference(&confirmed).is_empty() && !is_own(&hub);
-        let safe = if needs_hub { confirmed.join(&acknowledged_by(self.log, hub)?) } else { confirmed };
+        let safe = if needs_hub { confirmed.join(&acknowledged_by(self.log, hub)?) } else { confirmed.clone() };
         let count = |lanes: &Clock| count_changes(self.log, lanes, &safe).map(|counts| counts.in_force);
         // After a crash, a database knows neither the clocks nor the filters of its peers.
         let is_known = upstream.links.iter().all(|link| link.holds.is_some() || link.site.is_none());
         let own = if is_sent || !is_known { 0 } else { count(&held.restrict(|site, _| is_own(&site)))? };
         let others = BTreeSet::from_iter(held.origins().map(|(site, _)| site).filter(|site| !is_own(site)));
         let (mut relayed, knows_others) = (BTreeMap::new(), is_known && upstream.links.iter().all(|it| !it.is_partial));
-        for &author in others.iter().filter(|author| is_blocked && knows_others && **author != hub) {
+        for &author in others.iter().filter(|author| (is_blocked || is_withdrawn) && knows_others && **author != hub) {
             let lanes = held.of_site(author);
-            if shared.kind == Kind::Scope && !is_sent || self.answers_for(author, &lanes, &safe)? {
+            // After a restore elsewhere, this site may have the only copy. A large clock need not tell of the author.
+            let is_told = confirmed.origins().any(|origin| origin == (author, id));
+            if is_unsent_scope && (is_relay || is_told) || self.answers_for(author, &lanes, &safe)? {
                 relayed.extend(Some((author, count(&lanes)?)).filter(|(_, changes)| *changes > 0));
             }
         }

@@ -161,6 +161,50 @@ async fn restored_hub_warns_of_half_a_move_and_brings_the_row_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn hub_warns_of_half_a_move_once_its_author_has_written_without_the_rest() {
+    let firm = Firm::new(SCOPES).await;
+    let hub = &firm.hub;
+    let ship = firm.shop("ship", "north,south").await;
+    cut(&ship).await;
+    let before = firm.server.base_backup(&[]);
+    ship.run(MOVE).await;
+    let after = firm.server.base_backup(&[]);
+    for (name, backup, expected) in [("whole", after, "[]"), ("lacking", before, "[move_incomplete]")] {
+        backup.launch();
+        let restored = backup.connect("ship").await;
+        restored.run(&format!("INSERT INTO sale VALUES ('{name}', 'north')")).await;
+        let clock = hub.value("SELECT gundb.site_clock()").await;
+        let bundle = restored.value(&format!("SELECT gundb.export_bundle('{{*, !*/south}}', '{clock}')")).await;
+        hub.run(&format!("SELECT gundb.import_bundle('{bundle}')")).await;
+        until_says(hub, SALES, &format!("{name}:north")).await;
+        hub.run("SELECT gundb.review_conflicts()").await;
+        assert_eq!(hub.number("SELECT count(*) FROM sale WHERE id = 'n'").await, 0);
+        assert_eq!(hub.value(CODES).await, expected);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn shop_warns_of_its_only_copy_of_a_change_in_a_withdrawn_scope() {
+    let firm = Firm::new(SCOPES).await;
+    let shop = firm.shop("shop", "north,south").await;
+    let south = firm.shop("south", "south").await;
+    south.run("UPDATE sale SET code = 'saved'").await;
+    until(&firm.hub, "SELECT count(*) = 1 FROM sale WHERE code = 'saved'").await;
+    let (code, backup) = (firm.hub.value("SELECT gundb.recovery_code()").await, dump(&firm.server, "hub"));
+    south.run("UPDATE sale SET code = 'edited'").await;
+    until(&shop, "SELECT count(*) = 1 FROM sale WHERE code = 'edited'").await;
+    cut(&south).await;
+    let hub = restore_hub(&firm, &shop, &code, &backup).await;
+    hub.run("SELECT gundb.grant_scope('shop', 'south', withdraw => true)").await;
+    shop.run("SELECT gundb.resume_peer('hub')").await;
+    let unsent = "SELECT concat(max(message)) FROM gundb.problem WHERE code = 'changes_unsent'";
+    until_says(&shop, unsent, "Scope scope/south has 1 change that no peer takes. They came from south.").await;
+    heal(&south).await;
+    hub.run("SELECT gundb.acknowledge()").await;
+    until_says(&shop, CODES, "[scope_not_sent]").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn move_does_not_replace_a_pending_namesake() {
     let firm = Firm::new(SCOPES).await;
     let south = firm.shop("south", "south").await;
