@@ -126,16 +126,16 @@ impl<L: LogMut> Upkeep<'_, L> {
         if !stragglers.is_empty() {
             return self.follow_up(first, &stragglers).map(|()| false);
         }
+        if !self.review_untrusted(request)? {
+            return Ok(false);
+        }
         let (mut has_destroyed, mut after) = (false, Vec::new());
-        // A new order may name the events for whose sake another needs approval.
-        let has_news = request.records.iter().any(|record| !record.is_reviewed());
         for before in &request.records {
             let mut record = before.clone();
             if first.decision == Some(Decision::Stop) {
                 record.decision = first.decision;
             }
-            let may_be_cleared = has_news && record.hindrance() == Some(Progress::Untrusted);
-            if !record.is_reviewed() || may_be_cleared || has_destroyed && !record.is_destroyed {
+            if !record.is_reviewed() || has_destroyed && !record.is_destroyed {
                 if !self.review(request, &mut record)? {
                     return Ok(false);
                 }
@@ -181,6 +181,26 @@ impl<L: LogMut> Upkeep<'_, L> {
             self.note_receipt(&after, has_destroyed)?;
         }
         Ok(self.orders < ORDERS_AT_ONCE)
+    }
+
+    /// Reviews the untrusted orders again while the request has a new one. That may name the events for whose sake they
+    /// need approval, or be the first, without which no key is followed. Returns false if the request has changed.
+    fn review_untrusted(&mut self, request: &Request) -> Result<bool, L::Error> {
+        let is_new = |record: &Record| !record.is_reviewed() && record.progress != Progress::Stragglers;
+        if request.first.decision == Some(Decision::Stop) || !request.records.iter().any(is_new) {
+            return Ok(true);
+        }
+        let is_untrusted = |record: &&Record| !record.is_trusted || record.hindrance() == Some(Progress::Untrusted);
+        for before in request.records.iter().filter(|one| one.is_reviewed() && !one.is_destroyed).filter(is_untrusted) {
+            let mut record = before.clone();
+            if !self.review(request, &mut record)? {
+                return Ok(false);
+            }
+            if record != *before {
+                return self.log.put_record(&record).map(|()| false);
+            }
+        }
+        Ok(true)
     }
 
     /// Notes the result of a request whose records have changed, if it is carried out.

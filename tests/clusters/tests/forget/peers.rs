@@ -91,14 +91,13 @@ async fn device_leaves_the_late_event_of_another_site_to_its_hub() {
     assert_eq!(till.number("SELECT count(*) FROM s WHERE site = gundb.site_id()").await, 0);
 }
 
-#[tokio::test]
-async fn device_leaves_the_key_that_it_has_changed_to_its_hub() {
+/// Returns a hub, its till, and a van. The van has forgotten a row whose key the till has changed meanwhile.
+async fn with_changed_key(server: &Cluster) -> [Session; 3] {
     const TABLE: &str = "CREATE TABLE t (k int PRIMARY KEY, name text)";
-    let server = Cluster::start(&Postgres::fifteen(), &[("gundb.forget_after", "0")]);
-    let hub = site(&server, "hub").await;
-    let van = site(&server, "van").await;
+    let hub = site(server, "hub").await;
+    let van = site(server, "van").await;
     hub.run(&format!("{TABLE}; INSERT INTO t VALUES (17, 'Ann'); SELECT gundb.track_table('t')")).await;
-    let till = invited(&server, &hub, "till", "own").await;
+    let till = invited(server, &hub, "till", "own").await;
     until(&till, "SELECT gundb.sync_now('hub')").await;
     till.run(&format!("{TABLE}; SELECT gundb.track_table('t')")).await;
     carry(&hub, &van).await;
@@ -107,10 +106,35 @@ async fn device_leaves_the_key_that_it_has_changed_to_its_hub() {
     until(&hub, "SELECT k = 30 FROM t").await;
     hub.run("UPDATE t SET name = 'Anna'").await;
     until(&till, "SELECT name = 'Anna' FROM t").await;
-    // The till is the first to hear of the order.
+    [hub, till, van]
+}
+
+#[tokio::test]
+async fn hub_follows_the_key_that_a_device_has_changed_when_the_order_comes_last() {
+    let server = Cluster::start(&Postgres::fifteen(), &[]);
+    let [hub, till, van] = with_changed_key(&server).await;
     carry(&van, &till).await;
-    until(&hub, "SELECT count(*) > 0 FROM gundb.forgotten").await;
+    until(&hub, "SELECT count(*) > 0 FROM gundb.forget_order WHERE (record->>'is_settled')::boolean").await;
     carry(&van, &hub).await;
+    for site in [&hub, &till] {
+        until(site, "SELECT count(*) = 0 FROM gundb.event e WHERE e::text ~ 'Ann'").await;
+        until(site, "SELECT bool_and(state = 'hidden') FROM gundb.forgotten WHERE site = current_database()").await;
+    }
+}
+
+#[tokio::test]
+async fn device_leaves_the_key_that_it_has_changed_to_its_hub() {
+    let server = Cluster::start(&Postgres::fifteen(), &[("gundb.forget_after", "0")]);
+    let [hub, till, van] = with_changed_key(&server).await;
+    till.run("SELECT gundb.pause_peer('hub')").await;
+    until(&till, "SELECT bool_or(state = 'paused') FROM gundb.peer_status").await;
+    carry(&van, &till).await;
+    until(&till, "SELECT count(*) > 0 FROM tracked.t WHERE site = gundb.site_id() AND type = 'gundb.Forgotten'").await;
+    until(&till, "SELECT bool_or(reason LIKE '%not heard of%') FROM gundb.forgotten WHERE site = 'till'").await;
+    assert_eq!(till.value("SELECT name FROM t").await, "Anna");
+    carry(&van, &hub).await;
+    until(&hub, "SELECT count(*) = 0 FROM t").await;
+    till.run("SELECT gundb.resume_peer('hub')").await;
     for site in [&hub, &till] {
         until(site, "SELECT count(*) = 0 FROM gundb.event e WHERE e::text ~ 'Ann'").await;
         until(site, DESTROYED).await;
