@@ -45,7 +45,8 @@ pub fn problems(log: &DatabaseLog, requests: &[Request]) -> Result<Vec<Problem>>
         let Some(child) = spi::as_owner(|| tracked_by(own_stream(&table.name, key)?))? else { continue };
         let has_other_parent = || Ok(lacks_parent(&child, &ordered)? && !lacks_parent(&child, &last)?);
         if attempt(LockTimeout::Short, has_other_parent)?.unwrap_or(false) && restored_ms(log, [*request])?.is_none() {
-            let (id, label) = (request.first.request, catalog::quoted_table(child.table)?);
+            let id = request.first.request;
+            let label = catalog::quoted_table(child.table)?;
             let message =
                 format!("Order {id} forgets a row of {label} that a site has meanwhile given another parent.");
             let problem = Problem::warning(Code::OrderDropsValues, message)
@@ -61,7 +62,7 @@ pub fn problems(log: &DatabaseLog, requests: &[Request]) -> Result<Vec<Problem>>
     Ok(found)
 }
 
-/// Returns a row as the site of its order knew it, and as it was last. None unless these differ, and it was not deleted.
+/// Returns a row as the site of its order knew it, and as it was last. None if these are equal, or it was deleted.
 /// `of_key` returns the order of the same call for a former key.
 fn versions<'a>(
     log: &DatabaseLog,
@@ -85,8 +86,9 @@ fn versions<'a>(
         happened_before(&event.dot, event.hlc, order.dot.site, order.dot.lane.run(), order.hlc, &context)
     };
     let values = |event: &Event| texts_of(&event.data);
-    let (mut ordered, mut last) = (Row::new(), Row::new());
+    let mut ordered = Row::new();
     ordered.extend(events.iter().filter(is_seen).flat_map(values));
+    let mut last = Row::new();
     last.extend(events.iter().flat_map(values));
     Ok((ordered != last).then_some((ordered, last)))
 }

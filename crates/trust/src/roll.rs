@@ -19,7 +19,8 @@ pub fn roll<K: Keyring>(keyring: &K) -> Result<KnownSites, K::Error> {
     let admitted = register.admitted().filter(|admission| register.is_self(admission.dot.site));
     let met = register.known.keys().copied().chain(admitted.map(|admission| admission.data.site));
     let met = met.filter(|site| !register.is_self(*site)).collect();
-    let (authorities, distrusted_by) = (&register.authorities() - &revoked, distrusted_by(&register));
+    let authorities = &register.authorities() - &revoked;
+    let distrusted_by = distrusted_by(&register);
     Ok(KnownSites { met, authorities, revoked, distrusted_by, ..KnownSites::default() })
 }
 

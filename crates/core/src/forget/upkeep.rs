@@ -77,7 +77,7 @@ struct Upkeep<'a, L> {
     orders: usize,
 }
 
-/// What has become of the other keys of a row.
+/// The outcome of following the other keys of a row.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum OtherKeys {
     /// Nothing is left for this site to do.

@@ -97,8 +97,8 @@ impl Members {
             }
             sites.insert(site, last);
         }
-        let (recalls, kept) = (Vec::new(), log.kept_states()?);
-        let members = Members { own, clock, roll, sites, recalls, kept, was_restored: restored };
+        let kept = log.kept_states()?;
+        let members = Members { own, clock, roll, sites, recalls: Vec::new(), kept, was_restored: restored };
         Ok(Members { recalls: recalls::StoredRecall::all(log, &members)?, ..members })
     }
 

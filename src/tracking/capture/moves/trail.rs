@@ -178,8 +178,10 @@ pub fn is_overdue(delete: &Change) -> Result<bool> {
 /// Returns true if the author of a change has written in a later run, and had no more of the change's run than is here.
 /// So a site that is no direct peer shows what it has lost in a restore.
 fn has_rest_of_run(change: &Change) -> Result<bool> {
-    let (author, run) = (change.mark.site, change.mark.lane.run());
-    let (mut held, mut later) = (Clock::new(), BTreeSet::new());
+    let author = change.mark.site;
+    let run = change.mark.lane.run();
+    let mut held = Clock::new();
+    let mut later = BTreeSet::new();
     let is_whole = heads::each_now(Visibility::Latest, |table, site, lane, head| {
         if site == author && lane.run() == run {
             held.advance(&Dot { site, stream: table.stream, lane, seq: head.seq });

@@ -190,7 +190,8 @@ async fn shop_warns_of_its_only_copy_of_a_change_in_a_withdrawn_scope() {
     let south = firm.shop("south", "south").await;
     south.run("UPDATE sale SET code = 'saved'").await;
     until(&firm.hub, "SELECT count(*) = 1 FROM sale WHERE code = 'saved'").await;
-    let (code, backup) = (firm.hub.value("SELECT gundb.recovery_code()").await, dump(&firm.server, "hub"));
+    let code = firm.hub.value("SELECT gundb.recovery_code()").await;
+    let backup = dump(&firm.server, "hub");
     south.run("UPDATE sale SET code = 'edited'").await;
     until(&shop, "SELECT count(*) = 1 FROM sale WHERE code = 'edited'").await;
     cut(&south).await;
