@@ -152,7 +152,7 @@ fn pending() -> Result<Finding> {
 }
 
 /// Returns the problem of a check that has failed. A cancel or a shutdown is passed on.
-fn of_failure(failure: Failure) -> Result<Problem> {
+pub fn of_failure(failure: Failure) -> Result<Problem> {
     let sqlstate = failure.sqlstate();
     if sqlstate.starts_with("57") {
         return Err(failure);

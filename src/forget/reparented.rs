@@ -3,17 +3,17 @@
 //! No site may keep more than an order says. So a person is told while the originals are still there.
 
 use crate::catalog::{self, ForeignKey, Values};
-use crate::error::Result;
+use crate::error::{Failure, Result};
 use crate::forget::log::DatabaseLog;
 use crate::forget::reach::references_to;
-use crate::pg::attempt::{LockTimeout, attempt};
-use crate::pg::spi;
+use crate::health;
+use crate::pg::{spi, subtransaction};
 use crate::tracking::past::forget::{property_at, texts_of, tracked_by};
 use crate::tracking::table::Tracked;
 use crate::tracking::table::part::own_stream;
 use crate::tracking::table::text_settings::Settings;
 use gundb_core::fold::is_reverted;
-use gundb_core::forget::{Decision, Request, restored_ms};
+use gundb_core::forget::{Decision, Progress, Request, restored_ms};
 use gundb_core::health::{Code, Problem, Tool};
 use gundb_core::log::Log;
 use gundb_core::members::{approve_command, restore_command};
@@ -28,6 +28,7 @@ const PROBLEMS_MAX: usize = 20;
 type Row = BTreeMap<String, Option<String>>;
 
 /// Returns a warning for each order that takes such a row, unless somebody has approved or undone it.
+/// The caller limits the wait for locks.
 pub fn problems(log: &DatabaseLog, requests: &[Request]) -> Result<Vec<Problem>> {
     let mut of_calls = BTreeMap::new();
     for request @ Request { first, .. } in requests {
@@ -36,30 +37,49 @@ pub fn problems(log: &DatabaseLog, requests: &[Request]) -> Result<Vec<Problem>>
         }
     }
     let mut found = Vec::new();
+    // Each row of such a table would wait for the same lock.
+    let mut unchecked = BTreeSet::new();
     for ((call, stream, key), request) in &of_calls {
-        let Some(table) = log.table(*stream).filter(|_| request.first.decision != Some(Decision::Approve)) else {
-            continue;
-        };
+        let may_return = request.first.decision != Some(Decision::Approve)
+            && request.records.iter().any(|record| record.progress != Progress::Destroyed);
+        let Some(table) = log.table(*stream).filter(|_| may_return) else { continue };
         let of_key = |key: &str| of_calls.get(&(*call, *stream, key.to_owned())).copied();
         let Some((ordered, last)) = versions(log, request, of_key)? else { continue };
         let Some(child) = spi::as_owner(|| tracked_by(own_stream(&table.name, key)?))? else { continue };
+        if unchecked.contains(&child.table.to_u32()) || restored_ms(log, [*request])?.is_some() {
+            continue;
+        }
+        let label = catalog::quoted_table(child.table)?;
         let has_other_parent = || Ok(lacks_parent(&child, &ordered)? && !lacks_parent(&child, &last)?);
-        if attempt(LockTimeout::Short, has_other_parent)?.unwrap_or(false) && restored_ms(log, [*request])?.is_none() {
-            let id = request.first.request;
-            let label = catalog::quoted_table(child.table)?;
-            let message =
-                format!("Order {id} forgets a row of {label} that a site has meanwhile given another parent.");
-            let problem = Problem::warning(Code::OrderDropsValues, message)
-                .about(id.to_string())
-                .command("To bring the row back, with its history, run", restore_command(id, Tool::Sql))
-                .command("To let it go, run", approve_command(id, Tool::Sql));
-            found.push(problem);
+        match subtransaction::attempt(has_other_parent)? {
+            Ok(false) => {}
+            Ok(true) => found.push(warning(request, &label)),
+            Err(failure) => {
+                unchecked.insert(child.table.to_u32());
+                found.push(unknown(failure, &label)?);
+            }
         }
         if found.len() == PROBLEMS_MAX {
             break;
         }
     }
     Ok(found)
+}
+
+fn warning(request: &Request, table: &str) -> Problem {
+    let id = request.first.request;
+    let message = format!("Order {id} forgets a row of {table} that a site has meanwhile given another parent.");
+    Problem::warning(Code::OrderDropsValues, message)
+        .about(id.to_string())
+        .command("To bring the row back, with its history, run", restore_command(id, Tool::Sql))
+        .command("To let it go, run", approve_command(id, Tool::Sql))
+}
+
+/// Returns the problem of a failed look at parents, without the error's text, which may quote a forgotten value.
+fn unknown(failure: Failure, table: &str) -> Result<Problem> {
+    let question = format!("whether a forgotten row of {table} has got another parent");
+    let problem = health::of_failure(failure)?;
+    Ok(Problem { message: format!("A locked or unreadable table hides {question}."), ..problem })
 }
 
 /// Returns a row as the site of its order knew it, and as it was last. None if these are equal, or it was deleted.

@@ -176,7 +176,7 @@ pub fn is_overdue(delete: &Change) -> Result<bool> {
 }
 
 /// Returns true if the author of a change has written in a later run, and had no more of the change's run than is here.
-/// So a site that is no direct peer shows what it has lost in a restore.
+/// That shows what a restore has cost an author that is no direct peer.
 fn has_rest_of_run(change: &Change) -> Result<bool> {
     let author = change.mark.site;
     let run = change.mark.lane.run();
