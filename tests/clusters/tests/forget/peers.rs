@@ -129,7 +129,8 @@ async fn device_leaves_the_key_that_it_has_changed_to_its_hub() {
     till.run("SELECT gundb.pause_peer('hub')").await;
     until(&till, "SELECT bool_or(state = 'paused') FROM gundb.peer_status").await;
     carry(&van, &till).await;
-    until(&till, "SELECT count(*) > 0 FROM tracked.t WHERE site = gundb.site_id() AND type = 'gundb.Forgotten'").await;
+    let own_order = "FROM gundb.forget_order WHERE site = gundb.site_id()";
+    until(&till, &format!("SELECT count(*) > 0 {own_order} AND record->>'progress' = 'late_events'")).await;
     until(&till, "SELECT bool_or(reason LIKE '%not heard of%') FROM gundb.forgotten WHERE site = 'till'").await;
     assert_eq!(till.value("SELECT name FROM t").await, "Anna");
     carry(&van, &hub).await;
