@@ -6,7 +6,6 @@ use crate::catalog::{self, ForeignKey, Values};
 use crate::error::{Failure, Result};
 use crate::forget::log::DatabaseLog;
 use crate::forget::reach::references_to;
-use crate::health;
 use crate::pg::{spi, subtransaction};
 use crate::tracking::past::forget::{property_at, texts_of, tracked_by};
 use crate::tracking::table::Tracked;
@@ -78,7 +77,7 @@ fn warning(request: &Request, table: &str) -> Problem {
 /// Returns the problem of a failed look at parents, without the error's text, which may quote a forgotten value.
 fn unknown(failure: Failure, table: &str) -> Result<Problem> {
     let question = format!("whether a forgotten row of {table} has got another parent");
-    let problem = health::of_failure(failure)?;
+    let problem = failure.into_problem()?;
     Ok(Problem { message: format!("A locked or unreadable table hides {question}."), ..problem })
 }
 
