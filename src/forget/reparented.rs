@@ -36,7 +36,7 @@ pub fn problems(log: &DatabaseLog, requests: &[Request]) -> Result<Vec<Problem>>
         }
     }
     let mut found = Vec::new();
-    // Each row of such a table would wait for the same lock.
+    // Tables whose parents could not be read. Each further row would wait for the same lock.
     let mut unchecked = BTreeSet::new();
     for ((call, stream, key), request) in &of_calls {
         let may_return = request.first.decision != Some(Decision::Approve)

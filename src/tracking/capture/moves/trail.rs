@@ -176,7 +176,7 @@ pub fn is_overdue(delete: &Change) -> Result<bool> {
 }
 
 /// Returns true if the author of a change has written in a later run, and had no more of the change's run than is here.
-/// That shows what a restore has cost an author that is no direct peer.
+/// An author that is no direct peer shows in this way what it has lost in a restore.
 fn has_rest_of_run(change: &Change) -> Result<bool> {
     let author = change.mark.site;
     let run = change.mark.lane.run();
