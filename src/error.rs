@@ -4,7 +4,6 @@
 //! uses that code, since drivers and retry loops know it.
 
 use crate::pg::boundary::PgError;
-use gundb_core::health::Problem;
 
 /// An error of gundb's own, ready to be raised.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -61,18 +60,6 @@ impl Failure {
         if let Failure::Postgres(error) = self {
             error.free();
         }
-    }
-
-    /// Returns the problem of a health check that has failed. A cancel or a shutdown is passed on.
-    pub fn into_problem(self) -> Result<Problem> {
-        let sqlstate = self.sqlstate();
-        if sqlstate.starts_with("57") {
-            return Err(self);
-        }
-        let error = Vec::from_iter([self.message()].into_iter().chain(self.detail())).join(". ");
-        let problem = Problem::failed(&error, self.hint().as_deref());
-        self.free();
-        Ok(if sqlstate.as_bytes() == state::LOCK_NOT_AVAILABLE { Problem::locked(problem.message) } else { problem })
     }
 
     /// Classifies a failure by what it means for the data being written. Reducers, rows of views and events of other

@@ -3,7 +3,7 @@
 //! Must hold: a check that fails is UNKNOWN, and the others continue. No check waits long for a lock.
 
 use crate::catalog::lock_wait;
-use crate::error::{Error, Result, internal, state};
+use crate::error::{Error, Failure, Result, internal, state};
 use crate::log::{returned_work, run};
 use crate::monitoring::finding_row;
 use crate::pg::attempt::if_possible;
@@ -57,7 +57,7 @@ fn finding(name: &str) -> Result<Finding> {
         let _limited = GucGuard::new(c"lock_timeout", c"50ms");
         spi::with_latest_snapshot(|| run_check(check))
     })?;
-    let finding = outcome.or_else(|failure| failure.into_problem().map(|problem| Finding::of_one(check, problem)))?;
+    let finding = outcome.or_else(|failure| of_failure(failure).map(|problem| Finding::of_one(check, problem)))?;
     let holder = lock_wait::take_named_holder().map(i32::unsigned_abs);
     Ok(holder.into_iter().fold(finding, Finding::with_lock_holder).dated(run::now_ms()))
 }
@@ -149,4 +149,16 @@ fn pending() -> Result<Finding> {
         *ignored = if has_more_to_say { if_possible(summary)? } else { summary()? };
     }
     Ok(facts.judge(Tool::Sql))
+}
+
+/// Returns the problem of a check that has failed. A cancel or a shutdown is passed on.
+fn of_failure(failure: Failure) -> Result<Problem> {
+    let sqlstate = failure.sqlstate();
+    if sqlstate.starts_with("57") {
+        return Err(failure);
+    }
+    let error = Vec::from_iter([failure.message()].into_iter().chain(failure.detail())).join(". ");
+    let problem = Problem::failed(&error, failure.hint().as_deref());
+    failure.free();
+    Ok(if sqlstate.as_bytes() == state::LOCK_NOT_AVAILABLE { Problem::locked(problem.message) } else { problem })
 }

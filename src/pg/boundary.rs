@@ -195,7 +195,9 @@ fn lock_timeout_of(payload: Box<dyn Any + Send>) -> Failure {
         {
             // SAFETY: pgrx has copied the error, and leaves this to whoever handles it.
             unsafe { pg_sys::FlushErrorState() };
-            Error::new(state::LOCK_NOT_AVAILABLE, report.message()).into()
+            // It is raised again, so that it counts as PostgreSQL's. gundb's own errors end the transaction.
+            let timeout = Error::new(state::LOCK_NOT_AVAILABLE, report.message());
+            self::report(pgrx::PgLogLevel::ERROR, timeout).expect_err("an error of level ERROR returned")
         }
         _ => resume_unwind(payload),
     }
