@@ -258,5 +258,13 @@ pub fn check_forgotten() -> Result<Finding> {
         |stream| log.table(stream).map_or_else(|| Ok(Upcasts::default()), |table| catalog::upcasts(&table.name));
     let _limited = short_lock_timeout();
     let finding = members::with_moved_values(finding, log, &requests, Tool::Sql, upcasts)?;
-    Ok(finding.with_problems(Check::Forgotten, reparented::problems(log, &requests)?))
+    let reparented = reparented::problems(log, &requests)?;
+    // Rows that refer to such a row must not be forgotten before somebody has decided about it.
+    let is_premature = |usual: &Problem| {
+        usual.code == Code::OrderIncomplete && reparented.iter().any(|problem| problem.subject == usual.subject)
+    };
+    if finding.problems.iter().any(is_premature) {
+        return Ok(Finding::of(Check::Forgotten, reparented, ""));
+    }
+    Ok(finding.with_problems(Check::Forgotten, reparented))
 }

@@ -13,7 +13,7 @@
 //! | `moved` | the other scopes of a row |
 //! | `all` | SQL functions that list and forget all that a key reaches |
 //! | `referring` | the tables that keep an order open |
-//! | `reparented` | rows that an order takes although they have got another parent |
+//! | `taken`, `reparented` | the rows that a call takes; those among them that have got another parent |
 //! | `members` | acknowledgements, `gundb.forgotten`, receipts and the health checks |
 
 mod all;
@@ -25,5 +25,6 @@ pub mod members;
 mod moved;
 mod reach;
 pub mod referring;
-mod reparented;
+pub mod reparented;
 mod request;
+mod taken;

@@ -9,6 +9,7 @@ use crate::forget::reach::{
     Reparented, in_no_scope, places_of, stream_table, table_of_stream, warn_of_dropped_past, warn_of_namesakes,
 };
 use crate::forget::referring;
+use crate::forget::taken::lacks_insert;
 use crate::log::run;
 use crate::monitoring::reads_all_of;
 use crate::pg::attempt::LockTimeout;
@@ -205,6 +206,11 @@ sql_function! {
                 let hint = "Its events would replace the row that has the key now.";
                 warning_with_hint(format!("an earlier row with key \"{key}\" of \"{}\" is not restored", table.name), hint)?;
                 return forget::decide(log, request, Decision::Approve);
+            }
+            // The past that another site restores afterwards would replace these changes.
+            if is_history(&table.name)? && lacks_insert(log, request)? && forget::restored_ms(log, [request])?.is_none() {
+                let message = format!("a row of \"{}\" is not restored, since this site has destroyed its past", table.name);
+                return warning_with_hint(message, "Restore the order at a site whose waiting time is not over.");
             }
             let cut = keyring::read(|keys| cut_to_restore(keys.log()?, &table.name, request))?;
             let doubt = forget::lost_concurrency(log, request)?;

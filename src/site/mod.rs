@@ -14,7 +14,7 @@ use crate::catalog::{self, CutFor, StreamTable, ViewRecord};
 use crate::error::{Error, Failure, Result, state};
 use crate::forget::log::DatabaseLog;
 use crate::forget::members;
-use crate::forget::{arrival, referring};
+use crate::forget::{arrival, referring, reparented};
 use crate::log::place::{self, Standing, standing};
 use crate::log::{epoch, run};
 use crate::pg::attempt::LockTimeout;
@@ -341,6 +341,10 @@ impl Backend for Site {
 
     fn pending_orders(log: &DatabaseLog, stream: StreamId) -> Result<BTreeSet<Uuid>> {
         log.reading(|| catalog::pending_orders(stream)).map(BTreeSet::from_iter)
+    }
+
+    fn takes_reparented_row(log: &DatabaseLog, request: &Request) -> Result<bool> {
+        log.reading(|| reparented::may_be_taken(request))
     }
 
     fn drop_order_notes(log: &DatabaseLog, stream: StreamId) -> Result<()> {

@@ -81,7 +81,8 @@ pub struct Record {
     pub(crate) unheard: Vec<Unheard>,
     /// True once the transactions that were open then have ended, and their events are hidden too.
     pub is_settled: bool,
-    pub(crate) is_destroyed: bool,
+    /// True once the originals are gone.
+    pub is_destroyed: bool,
 }
 
 /// A site that may still bring events about the key of a request.
@@ -217,6 +218,8 @@ pub struct Request {
     pub(crate) kept: Progress,
     /// A retired site whose events have come after the key was removed. Only that function looks for it too.
     pub(crate) returned: Option<SiteId>,
+    /// True if the request was restored, and a site still says that rows refer to its row. Likewise.
+    pub(crate) has_outdated_referrers: bool,
 }
 
 impl Request {
@@ -315,6 +318,7 @@ pub fn requests(mut records: Vec<Record>) -> Vec<Request> {
             obstacle: None,
             kept: Progress::Destroyed,
             returned: None,
+            has_outdated_referrers: false,
         };
         requests.entry((record.dot.stream, record.request)).or_insert_with(new).records.push(record);
     }

@@ -173,6 +173,8 @@ pub trait Backend {
     ) -> Result<T, Self::Error>;
     /// Returns the ids of the orders whose shortened events a table or view has not taken yet.
     fn pending_orders(log: &Self::Log, stream: StreamId) -> Result<BTreeSet<Uuid>, Self::Error>;
+    /// Returns true if a request may take a row that has meanwhile got another parent, and nobody has decided about it.
+    fn takes_reparented_row(log: &Self::Log, request: &Request) -> Result<bool, Self::Error>;
     /// Deletes the store's own notes about those orders of a locked stream that need none any more.
     fn drop_order_notes(log: &Self::Log, stream: StreamId) -> Result<(), Self::Error>;
     /// Returns the time before which a new store is still catching up, and acknowledges only orders.

@@ -69,7 +69,7 @@ pub fn carry_out<B: Backend>(site: &mut B, stream: &str, input: &UpkeepInput) ->
         let is_new = |order: &Record| order.dot.stream == stream && !order.is_settled;
         let keys = Vec::from_iter(log.records()?.into_iter().filter(is_new).filter_map(|order| order.key));
         let input = UpkeepInput { now_ms, pending: B::pending_orders(log, stream)?, is_distrusted, ..input.clone() };
-        let next_ms = forget::run_due(log, stream, &input)?;
+        let next_ms = forget::run_due_with(log, stream, &input, &B::takes_reparented_row)?;
         B::drop_order_notes(log, stream)?;
         Ok((next_ms.map(|next_ms| next_ms.saturating_sub(now_ms)), keys))
     })?;

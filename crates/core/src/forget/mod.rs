@@ -62,7 +62,7 @@ pub use recall::{Recall, Unanswered};
 pub use request::{EVENTS_MAX, ForgetError, Forgotten, Orders, Target, decide, forget, requests_of};
 pub use restored::{ids_of_copy, lost_concurrency, restore, restore_under, restored_id, restored_ms};
 pub(crate) use stragglers::straggler_dots;
-pub use upkeep::{UpkeepInput, run_due};
+pub use upkeep::{UpkeepInput, run_due, run_due_with};
 
 /// Default time between the arrival of an order and the destruction of the originals.
 pub const FORGET_AFTER_MS: u64 = 7 * DAY_MS;

@@ -8,7 +8,9 @@ use uuid::Uuid;
 use super::content::{object, without};
 use super::limited::is_limited;
 use super::request::named_by;
-use super::{Decision, ForgetError, HASH, LogMut, Request, decide, has_seen, is_shortened, originals_of, requests};
+use super::{
+    Decision, ForgetError, HASH, LogMut, Record, Request, decide, has_seen, is_shortened, originals_of, requests,
+};
 use crate::fold::{REVERTED, revert_id, reverts_of};
 use crate::log::{Log, NewEvent};
 use crate::tracked::{CARRIED, Cut, LATE, MOVED, PAIRED, other_half};
@@ -59,7 +61,12 @@ pub fn restore_under<L: LogMut<Error: From<ForgetError>>>(
     for other in requests(log.records()?) {
         let (suspect, sound): (Vec<_>, Vec<_>) = other.records.iter().partition(|one| other.suspect(one).is_some());
         of_suspects.extend(suspect.iter().map(|one| one.id));
-        let sound = sound.into_iter().filter(|one| one.request != request.first.request && !one.is_hindered());
+        // Two sites may both have followed a row to its new key.
+        let is_same = |one: &Record| {
+            let Record { request, with, key, .. } = &request.first;
+            one.request == *request || with.is_some() && key.is_some() && (&one.with, &one.key) == (with, key)
+        };
+        let sound = sound.into_iter().filter(|one| !is_same(one) && !one.is_hindered());
         in_force.extend(sound.filter(|one| !one.is_destroyed).map(|one| (one.id, one.request)));
     }
     let names = log.names(stream, &originals.iter().map(|event| event.id).collect())?;

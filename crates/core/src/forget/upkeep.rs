@@ -12,8 +12,8 @@ use super::other_keys::{Follow, other_keys};
 use super::request::{give, left_of, named_by};
 use super::stragglers::find_stragglers;
 use super::{
-    Decision, Keep, LogMut, Order, Progress, Receipt, Record, Request, Target, has_seen, is_order, is_shortened,
-    only_key, requests,
+    Decision, FORGET_AFTER_MS, Keep, LogMut, Order, Progress, Receipt, Record, Request, Target, has_seen, is_order,
+    is_shortened, only_key, requests,
 };
 use crate::limits::CLOCK_LEAD_MAX_MS;
 use crate::milliseconds::DAY_MS;
@@ -59,8 +59,11 @@ impl UpkeepInput {
 
     /// Returns the time of the next look at obstacles, whose end gives no notice.
     pub fn next_look(&self, requests: &[Request]) -> Option<u64> {
-        let pause_ms = self.day_ms().clamp(LOOK_AGAIN_MS, 60 * LOOK_AGAIN_MS);
-        requests.iter().any(|request| request.obstacle.is_some()).then_some(self.now_ms + pause_ms)
+        requests.iter().any(|request| request.obstacle.is_some()).then_some(self.next_look_ms())
+    }
+
+    fn next_look_ms(&self) -> u64 {
+        self.now_ms + self.day_ms().clamp(LOOK_AGAIN_MS, 60 * LOOK_AGAIN_MS)
     }
 
     /// Returns true if every transaction that was open at `at_ms` has ended.
@@ -69,10 +72,11 @@ impl UpkeepInput {
     }
 }
 
-struct Upkeep<'a, L> {
+struct Upkeep<'a, L: LogMut> {
     log: &'a mut L,
     stream: StreamId,
     situation: &'a UpkeepInput,
+    is_in_doubt: &'a dyn Fn(&L, &Request) -> Result<bool, L::Error>,
     next_ms: Option<u64>,
     orders: usize,
 }
@@ -91,11 +95,22 @@ enum OtherKeys {
 /// Does what is due for the orders of a stream. Call it after the stream has got events, and at the time that it
 /// returns.
 pub fn run_due<L: LogMut>(log: &mut L, stream: StreamId, situation: &UpkeepInput) -> Result<Option<u64>, L::Error> {
+    run_due_with(log, stream, situation, &|_, _| Ok(false))
+}
+
+/// Like [`run_due`], at a site that can tell that a request may take more than was meant. `is_in_doubt` is asked just
+/// before originals are destroyed.
+pub fn run_due_with<L: LogMut>(
+    log: &mut L,
+    stream: StreamId,
+    situation: &UpkeepInput,
+    is_in_doubt: &dyn Fn(&L, &Request) -> Result<bool, L::Error>,
+) -> Result<Option<u64>, L::Error> {
     let mut open = requests(log.records()?);
     open.retain(|request| request.first.dot.stream == stream && request.records.iter().any(Record::is_open));
     let mut by_key = BTreeMap::<_, Vec<&Request>>::new();
     open.iter().for_each(|request| by_key.entry(&request.first.key).or_default().push(request));
-    let mut upkeep = Upkeep { log, stream, situation, next_ms: None, orders: 0 };
+    let mut upkeep = Upkeep { log, stream, situation, is_in_doubt, next_ms: None, orders: 0 };
     for request in &open {
         let of_key = by_key.get(&request.first.key).map_or(&[][..], Vec::as_slice);
         if !upkeep.advance(request, of_key)? {
@@ -150,7 +165,8 @@ impl<L: LogMut> Upkeep<'_, L> {
             }
             let is_pending = self.situation.pending.contains(&record.id);
             let may_destroy = record.is_reviewed() && !record.is_destroyed && !is_pending && !record.is_hindered();
-            if may_destroy && self.has_come(record.since_ms.saturating_add(self.situation.forget_after_ms)) {
+            let is_due = may_destroy && self.has_come(record.since_ms.saturating_add(self.situation.forget_after_ms));
+            if is_due && (has_destroyed || !self.awaits_decision(request)?) {
                 let concerned = Concerned::read(self.log, &record)?;
                 if record.decision.is_none() && concerned.has_unrestored(self.log, request)? {
                     record.doubt = Some(Progress::PartlyRestored);
@@ -181,6 +197,17 @@ impl<L: LogMut> Upkeep<'_, L> {
             self.note_receipt(&after, has_destroyed)?;
         }
         Ok(self.orders < ORDERS_AT_ONCE)
+    }
+
+    /// Returns true while a request is in doubt, for at most the default waiting time from its latest order. Otherwise
+    /// the originals, and the warning with them, could be gone before anybody has looked.
+    fn awaits_decision(&mut self, request: &Request) -> Result<bool, L::Error> {
+        let is_recent = |record: &Record| self.situation.now_ms < record.since_ms.saturating_add(FORGET_AFTER_MS);
+        let awaits = request.records.iter().any(is_recent) && (self.is_in_doubt)(self.log, request)?;
+        if awaits {
+            self.wake_at(self.situation.next_look_ms());
+        }
+        Ok(awaits)
     }
 
     /// Reviews the untrusted orders again while the request has a new one. That may name the events for whose sake they

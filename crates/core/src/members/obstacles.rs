@@ -4,10 +4,12 @@ use std::collections::BTreeSet;
 
 use uuid::Uuid;
 
-use super::Members;
 use super::returned::returned;
+use super::{ErasureState, Members};
 use crate::bundle::{WireLimits, decode_bundle};
-use crate::forget::{Decision, Obstacle, Progress, Request, is_order, is_shortened, requests, straggler_dots};
+use crate::forget::{
+    Decision, Obstacle, Progress, Request, is_order, is_shortened, requests, restored_ms, straggler_dots,
+};
 use crate::log::Log;
 use crate::sync::transfer::Transfers;
 use crate::{Clock, Dot, Event, StreamId};
@@ -42,6 +44,8 @@ impl Members {
                     readers.obstacle(request).or(readers.has_waiting(log, request)?.then_some(Obstacle::Waiting));
             }
             request.returned = returned(log, request)?;
+            let is_referred = self.standings(request).any(|it| it.1 == ErasureState::Heard(Progress::Referred));
+            request.has_outdated_referrers = is_referred && restored_ms(log, [&*request])?.is_some();
             let first = &request.first;
             if first.id != first.request
                 && first.decision != Some(Decision::Approve)

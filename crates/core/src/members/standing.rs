@@ -246,6 +246,7 @@ impl Members {
             };
             let approve_after = |text: &str| Some(problem().command(text, approve_command(id, tool)));
             match standing {
+                ErasureState::Heard(Progress::Referred) if request.has_outdated_referrers => None,
                 ErasureState::HeldUp(Obstacle::Tables(_)) | ErasureState::Heard(Progress::Referred) => {
                     let problem = problem().advise(
                         "At that site, gundb.forget_preview lists the rows, and gundb.forget_all removes them. If the \

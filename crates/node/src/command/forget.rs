@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use gundb_core::forget::{Decision, Target};
+use gundb_core::milliseconds::DAY_MS;
 use gundb_core::quantity;
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -12,6 +13,10 @@ use crate::error::Result;
 use crate::site::forgetting::{Forgetting, ORDER_COLUMNS, RECEIPT_COLUMNS};
 use crate::site::{Ordered, Task};
 use crate::store::Edge;
+
+/// Warning for a waiting time that may end before the next exchange.
+const SHORT_WAIT: &str = "late changes may now be destroyed before they are sent; if one gives a forgotten row another \
+                          parent, that row is lost without a warning";
 
 #[derive(Debug, clap::Args)]
 pub struct Forget {
@@ -83,7 +88,13 @@ impl Forgotten {
         match self.action {
             Some(Action::Stop(Order { id })) => context.run_task(Task::Decide { id, decision: Decision::Stop }),
             Some(Action::Approve(Order { id })) => context.run_task(Task::Decide { id, decision: Decision::Approve }),
-            Some(Action::After { time }) => context.run_task(Task::SetForgetAfter { time }),
+            Some(Action::After { time }) => {
+                context.run_task::<()>(Task::SetForgetAfter { time })?;
+                if time < Duration::from_millis(DAY_MS) {
+                    context.warn(SHORT_WAIT);
+                }
+                Ok(())
+            }
             Some(Action::Restore(Order { id })) => {
                 let (events, warnings): (u64, Vec<String>) = context.run_task(Task::Restore { id })?;
                 warnings.iter().for_each(|warning| context.warn(warning));

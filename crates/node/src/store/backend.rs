@@ -301,6 +301,11 @@ impl Backend for StoreTransaction<'_, '_> {
         Ok(BTreeSet::new())
     }
 
+    /// An edge node knows no foreign keys. The site of the order warns when the late change reaches it.
+    fn takes_reparented_row(_: &Self, _: &Request) -> Result<bool> {
+        Ok(false)
+    }
+
     /// Only the rows of tracked tables need such notes.
     fn drop_order_notes(_: &Self, _: StreamId) -> Result<()> {
         Ok(())

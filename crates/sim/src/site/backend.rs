@@ -309,6 +309,10 @@ impl Backend for Site {
         Ok(BTreeSet::new())
     }
 
+    fn takes_reparented_row(_: &Site, _: &Request) -> Result<bool, Failure> {
+        Ok(false)
+    }
+
     fn drop_order_notes(_: &Site, _: StreamId) -> Result<(), Failure> {
         Ok(())
     }

@@ -27,6 +27,11 @@ const SCRIPT: Script = Script {
             "SELECT DISTINCT key COLLATE \"C\" FROM gundb.forgotten JOIN gundb.problem ON subject = id::text
               WHERE code = 'order_drops_values' AND stream ^@ '$case.' ORDER BY 1",
         ),
+        (
+            "INCOMPLETE",
+            "SELECT key FROM gundb.forgotten JOIN gundb.problem ON subject = id::text
+              WHERE code = 'order_incomplete' AND stream ^@ '$case.'",
+        ),
         ("SHOWING ", "SELECT count(*) FROM gundb.event e WHERE e::text ~ "),
         ("STATES", "SELECT site, state FROM gundb.forgotten WHERE stream = '$case' ORDER BY ordered, site"),
         ("STATE", "SELECT DISTINCT state FROM gundb.forgotten WHERE stream = '$case' AND site = current_database()"),
@@ -74,4 +79,9 @@ async fn forgotten_persons_leave_former_keys_consumers_and_referring_rows() {
 #[tokio::test]
 async fn forgotten_persons_leave_earlier_rows_untracked_tables_and_restricted_consumers() {
     SCRIPT.run("traces", &Postgres::all()).await;
+}
+
+#[tokio::test]
+async fn forgotten_rows_that_have_got_another_parent_wait_for_a_decision() {
+    SCRIPT.run("parents", &Postgres::all()).await;
 }

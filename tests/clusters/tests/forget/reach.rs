@@ -307,3 +307,29 @@ async fn stricter_order_takes_the_kept_values_of_events_that_its_site_does_not_h
         until(site, &format!("SELECT ({with_town}) = 0")).await;
     }
 }
+
+#[tokio::test]
+async fn hub_warns_of_a_child_that_a_device_gave_another_parent_after_its_past_was_destroyed() {
+    let fleet = Fleet::start().await;
+    let hub = &fleet.hub;
+    hub.run(
+        "CREATE TABLE person (k int PRIMARY KEY); CREATE TABLE visit (k int PRIMARY KEY, person int REFERENCES person)",
+    )
+    .await;
+    hub.run("INSERT INTO person VALUES (1), (2); INSERT INTO visit VALUES (40, 1); SELECT gundb.track_schema()").await;
+    let van = fleet.device("van", "").await;
+    assert!(
+        crate::trust::gundb(&van, &["forgotten", "after", "1h"]).is_ok_and(|said| said.contains("without a warning"))
+    );
+    gundb(&van, &["forgotten", "after", "7d"]);
+    gundb(&van, &["append", "visit", "Updated", "--key", "40", "--data", r#"{"person": 2}"#]);
+    hub.run("SELECT gundb.forget_all('1', '{person}')").await;
+    until(hub, "SELECT bool_and(state = 'destroyed') FROM gundb.forgotten WHERE site = 'hub'").await;
+
+    let warnings = "SELECT count(*) FROM gundb.problem WHERE steps::text ~ 'restore the order at van'";
+    fleet.sync_until(&[&van], warnings, "1").await;
+    let id = hub.value("SELECT subject FROM gundb.problem WHERE code = 'order_drops_values'").await;
+    gundb(&van, &["forgotten", "restore", &id]);
+    fleet.sync_until(&[&van], "SELECT count(*) FROM visit WHERE person = 2", "1").await;
+    assert_eq!(hub.number(warnings).await, 0);
+}

@@ -11,6 +11,7 @@
 //! | `schema JSON` | the same for all tables, with these options |
 //! | `agree` | the sites meet until both follow all options, and have their keys |
 //! | `meet`, `carry` | the sites exchange events until they rest; paris gives its events to tokyo |
+//! | `until LINE` | the sites meet until the line has its result |
 
 use gundb_clusters::{Cluster, Postgres, Session, polling};
 use std::path::Path;
@@ -68,6 +69,13 @@ impl Sites {
         let (both, mut wrong) = ([&self.paris, &self.tokyo], Vec::new());
         match step.split_once(' ').unwrap_or((step, "")) {
             ("meet", _) => meet(&both).await,
+            ("until", line) => {
+                eventually(async || {
+                    meet(&both).await;
+                    Box::pin(self.step(line)).await.pop()
+                })
+                .await;
+            }
             ("carry", _) => carry(&self.paris, &self.tokyo).await,
             ("share", arguments) => {
                 let (table, options) = arguments.split_at(arguments.find(',').unwrap_or(arguments.len()));
