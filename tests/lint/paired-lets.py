@@ -7,7 +7,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 FOLDERS = ["src", "crates", "tests", "fuzz/src", "fuzz/tests"]
-COUNT_MAX = 2070
+COUNT_MAX = 2069
 """Lower it when the count falls. Never raise it."""
 
 PAIRED_LET = re.compile(r"^ *let \((?:mut )?\w+(?:, (?:mut )?\w+)+\)(?::[^=;]+)? =\s+\(", re.MULTILINE)

@@ -38,7 +38,8 @@ pub struct LastWord {
     pub takes_only_own: bool,
     #[serde(with = "as_text")]
     pub holds: Clock,
-    /// False if `holds` has only this site's lanes. Only a relay needs the others, and only toward its hub.
+    /// False if `holds` has the lanes of other sites only for streams that the peer does not take. Only a relay needs
+    /// the rest, and only toward its hub.
     pub is_whole: bool,
 }
 

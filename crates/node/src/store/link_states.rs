@@ -78,14 +78,15 @@ impl Edge {
         let is_relay = stored.keys().chain(news.keys()).min() != stored.keys().chain(news.keys()).max();
         for (key, mut word) in news {
             word.is_whole = is_relay && (word.accepts_any || word.granted.is_none());
+            let pull = filter(&word.their_pull);
+            let is_left_out = |stream| shown.definitions.name(stream).is_some_and(|name| !pull.matches(name));
             if !word.is_whole {
-                word.holds = word.holds.of_site(shown.site);
+                word.holds = word.holds.restrict(|site, stream| site == shown.site || is_left_out(stream));
             }
             // A hello need not show the streams that its site no longer takes.
             if let Some(earlier) = stored.get(&key).filter(|earlier| earlier.site == word.site) {
-                let pull = filter(&word.their_pull);
-                let is_left_out = |stream| shown.definitions.name(stream).is_some_and(|name| !pull.matches(name));
-                word.holds = word.holds.join(&earlier.holds.restrict_to_streams(is_left_out));
+                let is_kept = |site, stream| (word.is_whole || site == shown.site) && is_left_out(stream);
+                word.holds = word.holds.join(&earlier.holds.restrict(is_kept));
             }
             stored.insert(key, word);
         }

@@ -160,12 +160,17 @@ impl<L: RetainedLog> Site<'_, L> {
         let is_known = upstream.links.iter().all(|link| link.holds.is_some() || link.site.is_none());
         let own = if is_sent || !is_known { 0 } else { count(&held.restrict(|site, _| is_own(&site)))? };
         let others = BTreeSet::from_iter(held.origins().map(|(site, _)| site).filter(|site| !is_own(site)));
-        let (mut relayed, knows_others) = (BTreeMap::new(), is_known && upstream.links.iter().all(|it| !it.is_partial));
-        for &author in others.iter().filter(|author| (is_blocked || is_withdrawn) && knows_others && **author != hub) {
+        let mut relayed = BTreeMap::new();
+        let knows_others = is_known && upstream.links.iter().all(|link| link.knows_others(&stream));
+        // A site that is gone will not send its changes again, should the hub have lost them.
+        let is_left_here = |author: &SiteId| !is_sent && self.gone.contains(author);
+        let is_stuck = |author: &SiteId| is_blocked || is_withdrawn || is_left_here(author);
+        for &author in others.iter().filter(|author| is_stuck(author) && knows_others && **author != hub) {
             let lanes = held.of_site(author);
-            // After a restore elsewhere, this site may have the only copy. A large clock need not tell of the author.
-            let is_told = confirmed.origins().any(|origin| origin == (author, id));
-            if is_unsent_scope && (is_relay || is_told) || self.answers_for(author, &lanes, &safe)? {
+            // After a restore elsewhere, this site may have the only copy. A large clock tells only of what may come.
+            let is_told = comes_back || confirmed.origins().any(|origin| origin == (author, id));
+            let has_no_way = is_unsent_scope || is_left_here(&author);
+            if has_no_way && (is_relay || is_told) || self.answers_for(author, &lanes, &safe)? {
                 relayed.extend(Some((author, count(&lanes)?)).filter(|(_, changes)| *changes > 0));
             }
         }

@@ -30,7 +30,7 @@ pub struct PeerLink {
     pub inward: Vec<Filter>,
     /// The events that the peer has confirmed; None if that is not known.
     pub holds: Option<Clock>,
-    /// True if `holds` has only this site's own events, and nothing is known of the others.
+    /// True if `holds` has the events of other sites only for the streams that the peer does not take.
     pub is_partial: bool,
 }
 
@@ -48,6 +48,11 @@ impl PeerLink {
     /// Returns true if the link brings a stream from the peer.
     pub fn brings(&self, stream: &str) -> bool {
         self.inward.iter().all(|filter| filter.matches(stream))
+    }
+
+    /// Returns true if `holds` has the events of other sites in a stream.
+    pub(super) fn knows_others(&self, stream: &str) -> bool {
+        !self.is_partial || self.outward.last().is_some_and(|pull| !pull.matches(stream))
     }
 
     /// Returns the number of events that the link takes and that the peer has not confirmed.
