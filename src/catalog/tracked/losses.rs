@@ -6,7 +6,7 @@ use crate::catalog::query::Query;
 use crate::error::Result;
 use crate::pg::spi::{Mode, Row, arg};
 use gundb_core::tracked::Loss;
-use gundb_core::{Clock, SiteId, StreamId};
+use gundb_core::{Clock, Run, SiteId, StreamId};
 use pgrx::pg_sys::Oid;
 use std::collections::BTreeMap;
 
@@ -55,6 +55,14 @@ pub fn losses_watched() -> Result<(u64, Option<Clock>)> {
 pub fn has_synced_since(site: &SiteId, at_ms: u64) -> Result<bool> {
     let statement = "SELECT FROM gundb.peer_state WHERE site = $1 AND synced > to_timestamp($2 / 1000.0)";
     let args = [arg::site(*site), arg::int8(at_ms.cast_signed())];
+    Ok(Query::owner(Mode::Latest).unlogged().count(statement, &args)? > 0)
+}
+
+/// Returns true if a site was in contact after such a time, in another run than this one.
+pub fn has_called_since(site: &SiteId, run: Run, at_ms: u64) -> Result<bool> {
+    let statement =
+        "SELECT FROM gundb.peer_state WHERE site = $1 AND run <> $2 AND last_contact > to_timestamp($3 / 1000.0)";
+    let args = [arg::site(*site), arg::int8(run.number().cast_signed()), arg::int8(at_ms.cast_signed())];
     Ok(Query::owner(Mode::Latest).unlogged().count(statement, &args)? > 0)
 }
 

@@ -4,6 +4,7 @@ use crate::catalog;
 use crate::error::Result;
 use crate::log::{heads, run};
 use crate::pg::scan::{EventScan, Visibility};
+use crate::pg::spi;
 use crate::state::stream;
 use crate::tracking::past::histories::{Histories, change, with_histories};
 use crate::tracking::scopes::streams::is_hub;
@@ -175,8 +176,8 @@ pub fn is_overdue(delete: &Change) -> Result<bool> {
         || has_rest_of_run(delete)?)
 }
 
-/// Returns true if the author of a change has written in a later run, and had no more of the change's run than is here.
-/// An author that is no direct peer shows in this way what it has lost in a restore.
+/// Returns true if the author of a change has written or called in a later run, and had no more of the change's run
+/// than is here. So a site that this one does not dial shows what it has lost in a restore.
 fn has_rest_of_run(change: &Change) -> Result<bool> {
     let author = change.mark.site;
     let run = change.mark.lane.run();
@@ -195,5 +196,9 @@ fn has_rest_of_run(change: &Change) -> Result<bool> {
             return Ok(true);
         }
     }
-    Ok(false)
+    if !is_whole || !catalog::has_called_since(&author, run, change.mark.hlc.millis())? {
+        return Ok(false);
+    }
+    let said = spi::as_owner(catalog::held_by_peers)?.into_iter().filter(|peer| peer.site == Some(author));
+    Ok(said.map(|peer| peer.holds).reduce(|all, holds| Clock::join(&all, &holds)).is_some_and(lacks_none))
 }

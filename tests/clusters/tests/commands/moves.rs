@@ -1,5 +1,6 @@
 //! Rows that move between scopes, beside cut lines, clashes, restores and forgetting.
 
+use super::delivery::{device, tells};
 use super::rights::{psql, restore_hub};
 use super::scopes::{Firm, LINES, SALES, SCOPES, cut, heal};
 use crate::scripted::{eventually, until};
@@ -184,6 +185,29 @@ async fn hub_warns_of_half_a_move_once_its_author_has_written_without_the_rest()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn hub_warns_of_half_a_move_once_its_restored_author_has_called() {
+    let firm = Firm::new(SCOPES).await;
+    let hub = &firm.hub;
+    let ship = firm.shop("ship", "north,south").await;
+    cut(&ship).await;
+    let before = firm.server.base_backup(&[]);
+    ship.run(MOVE).await;
+    let clock = hub.value("SELECT gundb.site_clock()").await;
+    let bundle = ship.value(&format!("SELECT gundb.export_bundle('{{*, !*/south}}', '{clock}')")).await;
+    hub.run(&format!("SELECT gundb.import_bundle('{bundle}')")).await;
+    until_says(hub, SALES, "[secret:south:1]").await;
+    hub.run("SELECT gundb.review_conflicts()").await;
+    assert_eq!(hub.value(CODES).await, "[]");
+    before.launch();
+    let restored = before.connect("ship").await;
+    restored.run("SELECT gundb.take_over(), gundb.resume_peer('hub')").await;
+    until_says(hub, CODES, "[move_incomplete]").await;
+}
+
+const UNSENT: &str = "SELECT concat(max(message)) FROM gundb.problem WHERE code = 'changes_unsent'";
+const ONLY_COPY: &str = "Scope scope/south has 1 change that no peer takes. They came from south.";
+
+#[tokio::test(flavor = "multi_thread")]
 async fn shop_warns_of_its_only_copy_of_a_change_in_a_withdrawn_scope() {
     let firm = Firm::new(SCOPES).await;
     let shop = firm.shop("shop", "north,south").await;
@@ -198,11 +222,42 @@ async fn shop_warns_of_its_only_copy_of_a_change_in_a_withdrawn_scope() {
     let hub = restore_hub(&firm, &shop, &code, &backup).await;
     hub.run("SELECT gundb.grant_scope('shop', 'south', withdraw => true)").await;
     shop.run("SELECT gundb.resume_peer('hub')").await;
-    let unsent = "SELECT concat(max(message)) FROM gundb.problem WHERE code = 'changes_unsent'";
-    until_says(&shop, unsent, "Scope scope/south has 1 change that no peer takes. They came from south.").await;
+    until_says(&shop, UNSENT, ONLY_COPY).await;
     heal(&south).await;
     hub.run("SELECT gundb.acknowledge()").await;
     until_says(&shop, CODES, "[scope_not_sent]").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn readers_of_a_scope_warn_of_their_only_copies_of_a_retired_sites_first_change() {
+    let firm = Firm::new(SCOPES).await;
+    let directory = tempfile::TempDir::new().unwrap();
+    let shop = firm.shop("shop", "north,south").await;
+    let south = firm.shop("south", "south").await;
+    let tablet = device(&directory, "tablet", &firm.invite("tablet", "north,south"));
+    for role in ["gundb_shop", "gundb_tablet"] {
+        firm.hub.run(&format!("SELECT gundb.grant_peer('{role}', push => '{{*, !*/*, */north}}')")).await;
+    }
+    let code = firm.hub.value("SELECT gundb.recovery_code()").await;
+    let backup = dump(&firm.server, "hub");
+    south.run("UPDATE sale SET code = 'edited'").await;
+    until(&shop, "SELECT count(*) = 1 FROM sale WHERE code = 'edited'").await;
+    let at_tablet = || {
+        tablet.run(&["sync", "--once"], "");
+        tells(&tablet, &["health"]).1
+    };
+    assert!(!at_tablet().contains(ONLY_COPY));
+    cut(&south).await;
+    let hub = restore_hub(&firm, &shop, &code, &backup).await;
+    heal(&shop).await;
+    assert_eq!(shop.value(UNSENT).await, "");
+    hub.run("SELECT gundb.retire_site('south')").await;
+    until_says(&shop, UNSENT, ONLY_COPY).await;
+    eventually(async || Some(at_tablet()).filter(|health| !health.contains(ONLY_COPY))).await;
+    hub.run("SELECT gundb.grant_scope('shop', 'south')").await;
+    until(&hub, "SELECT count(*) = 1 FROM sale WHERE code = 'edited'").await;
+    until_says(&shop, CODES, "[]").await;
+    eventually(async || Some(at_tablet()).filter(|health| health.contains(ONLY_COPY))).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
