@@ -16,6 +16,7 @@ use super::{
     is_shortened, only_key, requests,
 };
 use crate::limits::CLOCK_LEAD_MAX_MS;
+use crate::log::Log;
 use crate::milliseconds::DAY_MS;
 use crate::tracked::Carried;
 use crate::{Dot, Event, StreamId};
@@ -72,11 +73,14 @@ impl UpkeepInput {
     }
 }
 
+/// Returns true if a request may take more than was meant.
+type Doubt<'a, L> = &'a dyn Fn(&L, &Request) -> Result<bool, <L as Log>::Error>;
+
 struct Upkeep<'a, L: LogMut> {
     log: &'a mut L,
     stream: StreamId,
     situation: &'a UpkeepInput,
-    is_in_doubt: &'a dyn Fn(&L, &Request) -> Result<bool, L::Error>,
+    is_in_doubt: Doubt<'a, L>,
     next_ms: Option<u64>,
     orders: usize,
 }
@@ -104,7 +108,7 @@ pub fn run_due_with<L: LogMut>(
     log: &mut L,
     stream: StreamId,
     situation: &UpkeepInput,
-    is_in_doubt: &dyn Fn(&L, &Request) -> Result<bool, L::Error>,
+    is_in_doubt: Doubt<L>,
 ) -> Result<Option<u64>, L::Error> {
     let mut open = requests(log.records()?);
     open.retain(|request| request.first.dot.stream == stream && request.records.iter().any(Record::is_open));
