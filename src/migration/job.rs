@@ -1,7 +1,7 @@
 //! The transactions of the process that runs steps. It has logged in as the owner, so no statement, and no trigger at
 //! the commit, can get back to other rights.
 
-use crate::catalog::{self, Following, SchemaNote, SchemaProgress, SchemaStage, StepFailure};
+use crate::catalog::{self, BlindScript, Following, SchemaNote, SchemaProgress, SchemaStage, StepFailure};
 use crate::error::{Error, Failure, Result, internal, state};
 use crate::log::place::{Standing, standing};
 use crate::log::{heads, run};
@@ -10,7 +10,7 @@ use crate::migration::plan::{Duty, Job, Plan, starting_at};
 use crate::migration::script::{self, excerpt};
 use crate::migration::statement::{Statements, quotable, track_schemas};
 use crate::migration::status::Report;
-use crate::migration::{account, lists, removal, role};
+use crate::migration::{account, lists, removal, returned, role};
 use crate::pg::scan::Visibility;
 use crate::pg::{activity, guc, parser};
 use crate::state::step::{self, Part, Runner};
@@ -35,6 +35,8 @@ pub struct Attempt {
     /// The message of its error, if that quotes no row.
     message: Option<String>,
     statements: Statements,
+    /// The note to store with the step.
+    blind: Option<BlindScript>,
 }
 
 impl Attempt {
@@ -43,6 +45,7 @@ impl Attempt {
         let is_dump = entry.head.kind == Kind::Dump;
         let afterwards = self.run_body(entry, is_dump).inspect_err(|failure| self.note(failure))?;
         let before = confirm(job)?.progress;
+        self.blind.take().map_or(Ok(()), returned::note)?;
         let progress = match before {
             _ if is_dump => SchemaProgress { stage: SchemaStage::Loaded, afterwards, ..starting_at(entry.position()) },
             Some(before) if before.stage == SchemaStage::Loaded => before,
@@ -101,6 +104,8 @@ impl Attempt {
         transaction::with(|t| t.step.get_or_insert_default().number = moment.as_ref().map(|moment| moment.step));
         let own_step = moment.as_ref().filter(|moment| moment.author == moment.here.0);
         let before = own_step.map(|_| removal::before()).transpose()?;
+        let of_other = moment.as_ref().filter(|_| own_step.is_none());
+        self.blind = of_other.map_or(Ok(None), |moment| returned::before(moment.step, &body.parts))?;
         step::set_roles(body.roles.take());
         self.statements.is_dump = is_dump;
         for table in if body.untracked.is_empty() { Vec::new() } else { catalog::shaped_tables()? } {
@@ -191,6 +196,7 @@ fn moment_of(entry: &Entry) -> Result<Moment> {
     let (hlc, Epoch { site: author, run, number }) =
         event.unwrap_or((Hlc::MAX, Epoch { site: entry.site, run: here.1, number: 0 }));
     let context = catalog::epoch_clock(&author, run, number)?.unwrap_or_default();
+    let reports = catalog::first_reports_of(step)?;
     Ok(Moment {
         step,
         author,
@@ -198,7 +204,8 @@ fn moment_of(entry: &Entry) -> Result<Moment> {
         hlc,
         context,
         lacking: BTreeSet::new(),
-        reported: catalog::first_reports_of(step)?.into_iter().collect(),
+        reported: reports.iter().map(|report| (report.site, report.hlc)).collect(),
+        reported_in: reports.iter().rfind(|report| report.site == here.0).map(|report| report.run),
         is_unproven: false,
         here,
     })

@@ -18,6 +18,7 @@
 //! | `record` | the DDL of clients |
 //! | `follow` | `follow_schema` |
 //! | `job`, `statement` | the transactions of the process that runs steps; one statement there |
+//! | `returned` | rows that a restored follower gets back after a script |
 //! | `status`, `health` | the state of each site, and its problems |
 
 pub mod accept;
@@ -33,6 +34,7 @@ pub mod plan;
 pub mod record;
 mod rehearsal;
 mod removal;
+pub mod returned;
 mod role;
 mod script;
 mod statement;

@@ -5,9 +5,9 @@ use crate::catalog::{self, OutstandingStep, SchemaNote, StepFailure};
 use crate::error::Result;
 use crate::log::place::{Standing, standing};
 use crate::log::{restore, run};
-use crate::migration::accept;
 use crate::migration::plan::{Duty, Job, Plan, are_entries_coming};
 use crate::migration::status::{Report, State};
+use crate::migration::{accept, returned};
 use crate::state::shared::DatabaseSlot;
 use crate::worker::child::Child;
 use crate::worker::chore::chore;
@@ -184,9 +184,10 @@ fn look(ended: Option<StepFailure>, is_running: bool) -> Result<Look> {
         report.publish(plan.role.own)?;
     }
     let has_begun = is_final && accept::keep_up(&plan)?;
+    let awaits_own = is_final && returned::mark_missed(plan.role.own)?;
     let pause = match report.state {
         _ if has_begun || !may_start || matches!(duty, Duty::Wait(_)) => SOON,
-        State::Done | State::Unknown if is_final => WHILE_DONE,
+        State::Done | State::Unknown if is_final && !awaits_own => WHILE_DONE,
         _ => WHILE_OPEN,
     };
     let job = if let Duty::Run(job) = duty { Some(job) } else { None };

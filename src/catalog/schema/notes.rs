@@ -6,6 +6,7 @@ use crate::error::{Result, internal};
 use crate::pg::spi::{Mode, arg};
 use gundb_core::migration::Position;
 pub use gundb_core::migration::duty::SchemaStage;
+use gundb_core::{Clock, Hlc, as_text};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -86,6 +87,30 @@ pub struct SchemaProgress {
 
 impl SchemaNote for SchemaProgress {
     const NAME: &str = "progress";
+}
+
+/// A script that this site has run before any peer had said which events it holds.
+#[derive(Serialize, Deserialize)]
+pub struct BlindScript {
+    pub step: u32,
+    /// The own streams of the tables that it writes; None if they are not known.
+    pub written: Option<Vec<String>>,
+    /// The run in which it ran.
+    pub run: u64,
+    /// The time at which it began.
+    #[serde(with = "as_text")]
+    pub at: Hlc,
+    /// This site's own events at that time.
+    #[serde(with = "as_text")]
+    pub own: Clock,
+}
+
+/// All such scripts, until this site has its lost events back.
+#[derive(Serialize, Deserialize, Default)]
+pub struct BlindScripts(pub Vec<BlindScript>);
+
+impl SchemaNote for BlindScripts {
+    const NAME: &str = "blind scripts";
 }
 
 /// The error of the last attempt to run an entry.

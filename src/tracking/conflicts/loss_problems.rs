@@ -101,7 +101,7 @@ fn problem(tracked: &Tracked, Losses { loss, rows: count, .. }: &Losses) -> Resu
                     format!("Step {step} has changed {rows} of {label} that another site wrote meanwhile.")
                 }
                 Doubt::PassedOver => format!(
-                    "Step {step} ran late at a follower, and left out {rows} of {label} that may need it, because of later writes or of scopes that it lacks."
+                    "Step {step} ran late at a follower, and left out {rows} of {label} that may need it, because of later writes, a restore, or scopes that it lacks."
                 ),
                 Doubt::Inserted => {
                     format!(

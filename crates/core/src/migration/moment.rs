@@ -22,6 +22,8 @@ pub struct Moment {
     pub lacking: BTreeSet<StreamId>,
     /// The times at which sites first reported the step. A follower's own is there only after a restore.
     pub reported: BTreeMap<SiteId, Hlc>,
+    /// The run in which this follower reported it, before a restore.
+    pub reported_in: Option<Run>,
     /// True if the author could not show that a second run changes nothing.
     pub is_unproven: bool,
     /// The follower and its present run, whose writes are never later.
@@ -65,8 +67,11 @@ impl Moment {
         let acts = |change: &&Change| !matches!(change.action, Action::Invalid(_)) && !change.is_empty_update();
         let (later, earlier): (Vec<_>, Vec<_>) = changes.iter().filter(acts).partition(is_later);
         let is_unseen = |change: &&Change| change.step != Some(self.step) && !self.has_seen(change, stream);
-        // An earlier run of a restored follower may have begun before or after the restore.
-        let is_own = |change: &&Change| change.mark.site == self.here.0 && self.here.0 != self.author;
+        // An earlier run of a restored follower may have begun before or after the restore, unless it has reported.
+        let is_own = |change: &&Change| {
+            let site = change.mark.site;
+            site == self.here.0 && site != self.author && Some(change.mark.lane.run()) != self.reported_in
+        };
         (!later.is_empty()).then(|| earlier.iter().any(is_unseen) || later.iter().any(is_own))
     }
 }

@@ -35,6 +35,7 @@ fn step_now(network: &Network) -> Moment {
         context: network.held[PARIS].iter().map(|mark| mark.dot(STREAM)).collect(),
         lacking: [].into(),
         reported: BTreeMap::new(),
+        reported_in: None,
         is_unproven: false,
         here: (site_id(TOKYO), run),
     }
@@ -75,6 +76,19 @@ fn write_of_another_follower_is_later_once_it_has_reported_the_step() {
     assert_eq!(passes_over(&moment, &network), None);
     moment.reported.insert(site_id(LIMA), reported);
     assert_eq!(passes_over(&moment, &network), Some(false));
+}
+
+#[test]
+fn own_write_from_before_a_restore_is_in_doubt_unless_its_run_has_reported_the_step() {
+    let mut network = with_a_row();
+    let mut moment = step_now(&network);
+    let lost_run = moment.here.1;
+    moment.here.1 = Run::new(2).unwrap();
+    moment.reported.insert(site_id(TOKYO), last_stamp(&network));
+    network.write(TOKYO, UPDATED, json!({"price": 2}));
+    for (reported_in, is_in_doubt) in [(Run::new(3), true), (Some(lost_run), false)] {
+        assert_eq!(passes_over(&Moment { reported_in, ..moment.clone() }, &network), Some(is_in_doubt));
+    }
 }
 
 #[test]

@@ -88,13 +88,14 @@ impl Pair {
         until(&self.north, &format!("SELECT count(*) = 1 FROM product WHERE id = {id}")).await;
     }
 
-    /// Restarts the hub, from a backup if one is given. Returns its files from before.
-    async fn restart_hub(&mut self, backup: Option<Cluster>) -> Cluster {
-        self.servers[0].stop(Stop::Fast);
-        let copy = self.servers[0].copy_stopped();
-        backup.into_iter().for_each(|backup| self.servers[0].put_back(backup));
-        self.servers[0].launch();
-        self.hub = self.servers[0].connect("hub").await;
+    /// Restarts the hub (0) or north (1), from a backup if one is given. Returns its files from before.
+    pub async fn restart(&mut self, site: usize, backup: Option<Cluster>) -> Cluster {
+        let server = &mut self.servers[site];
+        server.stop(Stop::Fast);
+        let copy = server.copy_stopped();
+        backup.into_iter().for_each(|backup| server.put_back(backup));
+        server.launch();
+        *[&mut self.hub, &mut self.north][site] = server.connect(["hub", "north"][site]).await;
         copy
     }
 }
@@ -297,7 +298,7 @@ async fn script_has_only_the_rights_of_the_owner_and_needs_the_signature() {
 #[tokio::test(flavor = "multi_thread")]
 async fn step_runs_once_through_kills_and_restores_of_its_author() {
     let mut pair = Pair::following().await;
-    let backup = pair.restart_hub(None).await;
+    let backup = pair.restart(0, None).await;
     pair.north.run("SELECT pg_advisory_lock(1)").await;
     pair.hub.run("SET ROLE app").await;
     pair.migrate(
@@ -315,13 +316,13 @@ async fn step_runs_once_through_kills_and_restores_of_its_author() {
     pair.until_north("1 done").await;
     until(&pair.north, "SELECT count(*) = 1 FROM color").await;
 
-    let backup = pair.restart_hub(Some(backup)).await;
+    let backup = pair.restart(0, Some(backup)).await;
     until_says(&pair.hub, RUNS, "one").await;
     until(&pair.hub, "SELECT count(*) = 1 FROM color").await;
     pair.migrate("INSERT INTO runs VALUES ('lost')").await;
     pair.until_north("2 done").await;
     pair.cut().await;
-    pair.restart_hub(Some(backup)).await;
+    pair.restart(0, Some(backup)).await;
     assert_eq!(pair.migrate("INSERT INTO runs VALUES ('new')").await, 2);
     pair.heal().await;
     pair.until_north("failed there are two steps 2").await;
@@ -346,12 +347,12 @@ async fn author_that_repeats_its_lost_step_warns_of_writes_to_what_it_has_droppe
     pair.migrate("CREATE TABLE color (id int PRIMARY KEY); ALTER TABLE color OWNER TO app").await;
     pair.until_north("1 done").await;
     pair.north.run("SELECT gundb.follow_schema('hub', 'shop', until => 1)").await;
-    let backup = pair.restart_hub(None).await;
+    let backup = pair.restart(0, None).await;
     pair.migrate("ALTER TABLE product DROP name; DROP TABLE color").await;
     until(&pair.north, "SELECT max(step) = 2 FROM gundb.migration").await;
     pair.cut().await;
     pair.north.run("UPDATE product SET name = 'late'; INSERT INTO color VALUES (1)").await;
-    pair.restart_hub(Some(backup)).await;
+    pair.restart(0, Some(backup)).await;
     // The step cannot run yet, so the writes are there first.
     pair.hub.run("ALTER ROLE app NOLOGIN").await;
     pair.heal().await;
@@ -365,11 +366,11 @@ async fn author_that_repeats_its_lost_step_warns_of_writes_to_what_it_has_droppe
 async fn author_that_repeats_its_lost_step_warns_only_of_its_writes_since_the_restore() {
     let mut pair = Pair::following().await;
     pair.hub.run("UPDATE product SET name = 'early'; INSERT INTO product (id, name) VALUES (777, 'earlier')").await;
-    let backup = pair.restart_hub(None).await;
+    let backup = pair.restart(0, None).await;
     pair.migrate("ALTER TABLE product DROP name").await;
     pair.until_north("1 done").await;
     pair.cut().await;
-    pair.restart_hub(Some(backup)).await;
+    pair.restart(0, Some(backup)).await;
     pair.hub.run("UPDATE product SET name = 'late' WHERE id = 777").await;
     pair.heal().await;
     let codes = "SELECT concat(string_agg(code, ' ')) FROM gundb.problem WHERE code ~ '_written'";

@@ -85,6 +85,29 @@ async fn late_script_passes_over_a_later_row_that_the_follower_has_moved() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn restored_follower_warns_of_its_rows_that_come_back_after_a_script() {
+    let mut pair = Pair::following().await;
+    pair.north.run("SELECT gundb.follow_schema('hub', 'shop', until => 1)").await;
+    pair.migrate("CREATE INDEX ON product (price)").await;
+    pair.migrate("UPDATE product SET price = 7 WHERE price = 0").await;
+    pair.north.run("INSERT INTO product (name, price) VALUES ('saved', 0)").await;
+    until(&pair.north, "SELECT gundb.sync_now('hub')").await;
+    pair.until_north("1 held").await;
+    pair.cut().await;
+    let backup = pair.restart(1, None).await;
+    pair.heal().await;
+    pair.north.run("INSERT INTO product (name, price) VALUES ('lost', 0), ('gone', 0)").await;
+    pair.north.run("DELETE FROM product WHERE name = 'gone'").await;
+    until_says(&pair.hub, PRODUCTS, "[lamp:40 lost:0 saved:0]").await;
+    pair.restart(1, Some(backup)).await;
+    pair.north.run("SELECT gundb.follow_schema('hub', 'shop')").await;
+    until_says(&pair.north, PRODUCTS, "[lamp:40 saved:7]").await;
+    pair.heal().await;
+    until_says(&pair.hub, PROBLEMS, "[step_missed_write: Step 2 ran late at a follower, and left out 1 row").await;
+    assert_eq!(pair.north.value(PRODUCTS).await, "[lamp:40 lost:0 saved:7]");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn later_rows_of_other_tables_neither_mislead_a_script_nor_stop_a_step() {
     let pair = recording().await;
     let Pair { hub, north, .. } = &pair;
