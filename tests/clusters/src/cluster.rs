@@ -158,11 +158,6 @@ impl Cluster {
     pub fn kill(&self) {
         let Some(postmaster) = self.postmaster() else { panic!("no server is running") };
         kill(postmaster);
-        let until = Instant::now() + PATIENCE;
-        while test_kill_process(postmaster).is_ok() {
-            assert!(Instant::now() < until, "the killed postmaster does not die");
-            sleep(Duration::from_millis(1));
-        }
     }
 
     pub fn is_running(&self) -> bool {
@@ -328,10 +323,16 @@ impl Drop for Cluster {
     }
 }
 
-/// Sends SIGKILL to a process of a server that this test started.
+/// Sends SIGKILL to a process of a server that this test started, and waits until its parent has seen it die. Before
+/// that, the server would still begin sessions that it is about to end.
 pub fn kill(process: Pid) {
     // The process may have ended in the meantime.
     let _ = kill_process(process, Signal::KILL);
+    let until = Instant::now() + PATIENCE;
+    while test_kill_process(process).is_ok() {
+        assert!(Instant::now() < until, "the killed process does not die");
+        sleep(Duration::from_millis(1));
+    }
 }
 
 pub(crate) fn give_to_server_user(directory: &Path) {

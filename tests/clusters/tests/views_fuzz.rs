@@ -248,14 +248,7 @@ async fn killer(cluster: Arc<Cluster>, shared: Arc<Shared>, database: String, cr
     }
     let victim = session.try_rows(&format!("SELECT pid {victims} LIMIT 1")).await.unwrap_or_default().concat().pop();
     if crash && let Some(pid) = victim {
-        let noticed = || cluster.log_count("was terminated by signal 9");
-        let before = noticed();
         kill(Pid::from_raw(pid.parse().expect("a pid")).expect("a pid"));
-        // Wait until the server has noticed. The backend may have ended before.
-        let until = Instant::now() + Duration::from_secs(2);
-        while noticed() == before && Instant::now() < until {
-            sleep(Duration::from_millis(10)).await;
-        }
     }
 }
 
