@@ -79,6 +79,9 @@ pub struct Record {
     /// lost its key. Only the first order has them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) unheard: Vec<Unheard>,
+    /// True if the waiting time is over, and the originals stay since the order may take more than was meant.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_held: bool,
     /// True once the transactions that were open then have ended, and their events are hidden too.
     pub is_settled: bool,
     /// True once the originals are gone.

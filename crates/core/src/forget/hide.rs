@@ -53,6 +53,7 @@ pub fn learn<L: LogMut>(log: &mut L, event: &Event, is_trusted: bool, now_ms: u6
         firsts: BTreeSet::new(),
         receipt: None,
         unheard: Vec::new(),
+        is_held: false,
         is_settled: false,
         restored_ms: None,
         is_destroyed: false,

@@ -170,7 +170,8 @@ impl<L: LogMut> Upkeep<'_, L> {
             let is_pending = self.situation.pending.contains(&record.id);
             let may_destroy = record.is_reviewed() && !record.is_destroyed && !is_pending && !record.is_hindered();
             let is_due = may_destroy && self.has_come(record.since_ms.saturating_add(self.situation.forget_after_ms));
-            if is_due && (has_destroyed || !self.awaits_decision(request)?) {
+            record.is_held = is_due && !has_destroyed && self.awaits_decision(request)?;
+            if is_due && !record.is_held {
                 let concerned = Concerned::read(self.log, &record)?;
                 if record.decision.is_none() && concerned.has_unrestored(self.log, request)? {
                     record.doubt = Some(Progress::PartlyRestored);

@@ -213,10 +213,12 @@ impl Members {
     /// Returns the data of an acknowledgement that this site would append now.
     pub fn statement(&self, requests: &[Request]) -> Statement {
         let (mut statement, mut states) = (Statement::default(), Vec::new());
+        let mut held_orders = BTreeSet::new();
         for request in requests {
             let (first, held_up) = (&request.first, request.held_up());
-            for &Record { id, dot, progress, .. } in &request.records {
+            for &Record { id, dot, progress, is_held, .. } in &request.records {
                 states.push((dot, id.to_string(), if dot == first.dot { progress.max(held_up) } else { progress }));
+                held_orders.extend(is_held.then_some(dot));
             }
             let is_news = request.progress() == Progress::Destroyed && !self.has_reported_destroyed(request);
             if let Some(receipt) = first.receipt.filter(|_| is_news && statement.receipts.len() < RECEIPTS_MAX) {
@@ -231,7 +233,8 @@ impl Members {
         for (dot, name, progress) in states {
             statement.heard.advance(&dot);
             let lane = (dot.site, dot.stream, dot.lane);
-            if progress > Progress::Waiting && statement.problems.len() < PROBLEMS_MAX {
+            // An order that is held must not keep the later ones of its lane from counting as destroyed.
+            if (progress > Progress::Waiting || held_orders.contains(&dot)) && statement.problems.len() < PROBLEMS_MAX {
                 statement.problems.insert(name, progress);
             } else if progress != Progress::Destroyed {
                 waiting.insert(lane);
