@@ -7,7 +7,6 @@
 
 use crate::catalog::{self, ForeignKey, Values};
 use crate::error::Result;
-use crate::forget::lives::{Life, Lives, events_of_key};
 use crate::forget::log::DatabaseLog;
 use crate::forget::moved;
 use crate::tracking::partitions::placement;
@@ -15,6 +14,7 @@ use crate::tracking::past::forget::{are_readable, first_text, property_at, texts
 use crate::tracking::table::Tracked;
 use gundb_core::fold::REVERTED;
 use gundb_core::forget::later_key;
+use gundb_core::forget::lives::{Life, Lives, events_of_key};
 use gundb_core::tracked::{DELETED, INSERTED};
 use gundb_core::{Event, Hlc, StreamId};
 use std::collections::{BTreeMap, BTreeSet};
@@ -168,7 +168,7 @@ impl<'a> Claims<'a> {
             let (mut lives, mut is_last, mut is_taken) = (Vec::new(), false, false);
             let mut has_others = false;
             for life in reader.of_key(&key)? {
-                let mut values = life.values(child, &properties);
+                let mut values = values_in(&life, child, &properties);
                 for (text, others) in
                     values.iter_mut().flatten().flat_map(|(texts, _)| texts.iter_mut().zip(&spellings))
                 {
@@ -336,4 +336,22 @@ impl<'a> Claims<'a> {
     fn values(&self, texts: &[String]) -> Values {
         self.foreign_key.pairs.iter().map(|pair| pair.parent_place).zip(texts.iter().cloned()).collect()
     }
+}
+
+/// Returns the values that these properties have had in a life, in order, each with the stamp of their write. None
+/// stands for values of which one is NULL.
+fn values_in(life: &Life, table: &Tracked, properties: &[&str]) -> Vec<Option<(Vec<String>, Hlc)>> {
+    let first = properties.iter().map(|property| ((*property).to_owned(), first_text(table, property)));
+    let (mut values, mut all) = (first.collect::<BTreeMap<_, _>>(), Vec::new());
+    for event in life.writes() {
+        let mut texts = texts_of(&event.data);
+        texts.retain(|property, _| properties.contains(&property.as_str()));
+        let written = if texts.is_empty() { Hlc::MIN } else { event.hlc };
+        if all.is_empty() || !texts.is_empty() {
+            values.append(&mut texts);
+            let texts = properties.iter().map(|property| values.get(*property)?.clone());
+            all.push(texts.collect::<Option<_>>().map(|texts| (texts, written)));
+        }
+    }
+    all
 }

@@ -9,17 +9,16 @@
 //! | `arrival` | orders and events that have arrived |
 //! | `request` | SQL functions for a stream's owner |
 //! | `reach` | everything that one key reaches |
-//! | `lives`, `claims` | the rows that a key has had; the rows that have had a value to which others refer |
 //! | `moved` | the other scopes of a row |
 //! | `all` | SQL functions that list and forget all that a key reaches |
 //! | `referring` | the tables that keep an order open |
+//! | `claims` | the rows that have had a value to which others refer |
 //! | `taken`, `reparented` | the rows that a call takes; those among them that have got another parent |
 //! | `members` | acknowledgements, `gundb.forgotten`, receipts and the health checks |
 
 mod all;
 pub mod arrival;
 mod claims;
-mod lives;
 pub mod log;
 pub mod members;
 mod moved;

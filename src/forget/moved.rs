@@ -2,13 +2,13 @@
 
 use crate::catalog::{self, StreamTable};
 use crate::error::Result;
-use crate::forget::lives::{Life, Lives};
 use crate::forget::log::DatabaseLog;
 use crate::pg::spi;
 use crate::tracking::past::forget::{texts_of, tracked_by};
 use crate::tracking::table::part::own_stream;
 use crate::tracking::table::{Part, Tracked};
 use gundb_core::definitions::ORDER_LIMITED;
+use gundb_core::forget::lives::{Life, Lives};
 use gundb_core::forget::{self, Limit, Record, Target};
 use gundb_core::log::Log;
 use gundb_core::stream_name::group_of;

@@ -5,7 +5,6 @@
 use crate::catalog::{self, ForeignKey, StreamTable, Values};
 use crate::error::{Error, Failure, Result, state};
 use crate::forget::claims::{Claims, FormerChild, Parent, Place, Referrers, owned_places};
-use crate::forget::lives::{Lives, events_of_key};
 use crate::forget::log::DatabaseLog;
 use crate::forget::moved::{self, are_of_one_scope, former_places, is_past, may_have_come};
 use crate::pg::spi;
@@ -16,6 +15,7 @@ use crate::tracking::table::Tracked;
 use crate::tracking::table::text_settings::Settings;
 use crate::view::table::ViewTable;
 use gundb_core::definitions::TABLE_SCOPED;
+use gundb_core::forget::lives::{Lives, events_of_key};
 use gundb_core::forget::{self, EVENTS_MAX, ForgetError, Record, Target};
 use gundb_core::log::Log;
 use gundb_core::stream_name::is_permanent;

@@ -2,14 +2,12 @@
 
 use crate::catalog::{self, StreamTable};
 use crate::error::{Error, Result, state};
-use crate::forget::lives::Lives;
 use crate::forget::log::DatabaseLog;
 use crate::forget::moved::{self, former_places};
 use crate::forget::reach::{
     Reparented, in_no_scope, places_of, stream_table, table_of_stream, warn_of_dropped_past, warn_of_namesakes,
 };
 use crate::forget::referring;
-use crate::forget::taken::lacks_insert;
 use crate::log::run;
 use crate::monitoring::reads_all_of;
 use crate::pg::attempt::LockTimeout;
@@ -20,7 +18,7 @@ use crate::replication::keyring;
 use crate::view::table::ViewTable;
 use crate::{sql_function, tracking, view};
 use gundb_core::definitions::TABLE_SCOPED;
-use gundb_core::forget::{self, Decision, ForgetError, Forgotten, Keep, Orders, Request, Target};
+use gundb_core::forget::{self, Decision, ForgetError, Forgotten, Keep, Omission, Orders, Request, Target};
 use gundb_core::log::Log;
 use gundb_core::quantity;
 use gundb_core::retention::cut_to_restore;
@@ -198,19 +196,13 @@ sql_function! {
     fn gundb_restore_forgotten(call) {
         let (mut count, old_streams) = (0, old_streams_of(call)?);
         each_request(call, |log, table, request| {
-            if old_streams.contains(&table.name) {
-                notice(format!("the past from before \"{}\" had scopes is not restored", table.name))?;
-                return forget::decide(log, request, Decision::Approve);
-            }
-            if let Some(key) = taken_key(log, table, request)? {
-                let hint = "Its events would replace the row that has the key now.";
-                warning_with_hint(format!("an earlier row with key \"{key}\" of \"{}\" is not restored", table.name), hint)?;
-                return forget::decide(log, request, Decision::Approve);
-            }
-            // The past that another site restores afterwards would replace these changes.
-            if is_history(&table.name)? && lacks_insert(log, request)? && forget::restored_ms(log, [request])?.is_none() {
-                let message = format!("a row of \"{}\" is not restored, since this site has destroyed its past", table.name);
-                return warning_with_hint(message, "Restore the order at a site whose waiting time is not over.");
+            let has_order_in_scope = old_streams.contains(&table.name);
+            if is_history(&table.name)? && let Some(omission) = Omission::of(log, request, has_order_in_scope)? {
+                match omission.words(&table.name) {
+                    (message, Some(hint)) => warning_with_hint(message, hint)?,
+                    (message, None) => notice(message)?,
+                }
+                return omission.settle(log, request);
             }
             let cut = keyring::read(|keys| cut_to_restore(keys.log()?, &table.name, request))?;
             let doubt = forget::lost_concurrency(log, request)?;
@@ -264,24 +256,6 @@ fn in_scopes(table: StreamTable, target: Target) -> Result<Vec<(StreamTable, Tar
 
 fn is_history(stream: &str) -> Result<bool> {
     Ok(tracking::table::of_stream(stream)?.is_some() || catalog::tracked_at(stream)?.is_some())
-}
-
-/// Returns the key of an earlier row that a request has forgotten by ids or in one scope, if a row has that key now.
-fn taken_key(log: &DatabaseLog, table: &StreamTable, request: &Request) -> Result<Option<String>> {
-    let is_whole = request.first.key.is_some() && !forget::is_limited(log, &request.first)?;
-    if is_whole || request.first.recalled_by.is_some() || !is_history(&table.name)? {
-        return Ok(None);
-    }
-    let (mut dots, mut lives) = (Vec::new(), Lives::new(log, table.stream));
-    for record in &request.records {
-        dots.extend(log.events_of_ids(table.stream, &record.ids(log)?)?.iter().map(|event| event.dot));
-    }
-    for key in log.originals(&dots)?.into_iter().filter_map(|event| event.key).collect::<BTreeSet<_>>() {
-        if lives.of_key(&key)?.iter().any(|life| life.is_alive) {
-            return Ok(Some(key));
-        }
-    }
-    Ok(None)
 }
 
 fn ids(call: Call) -> Result<Vec<Uuid>> {

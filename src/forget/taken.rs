@@ -7,10 +7,9 @@ use crate::pg::spi;
 use crate::tracking::past::forget::{texts_of, tracked_by};
 use crate::tracking::table::part::own_stream;
 use crate::tracking::table::{self, Tracked};
-use gundb_core::fold::is_reverted;
-use gundb_core::forget::{Decision, Progress, Request};
+use gundb_core::forget::{Decision, Progress, Request, forgotten_changes};
 use gundb_core::log::Log;
-use gundb_core::tracked::{Carried, DELETED, INSERTED, UPDATED, WAS};
+use gundb_core::tracked::{DELETED, INSERTED, WAS};
 use gundb_core::{Event, SiteId, StreamId, happened_before};
 use pgrx::pg_sys::Oid;
 use std::collections::{BTreeMap, BTreeSet};
@@ -90,7 +89,7 @@ impl<'a> Call<'a> {
             return Ok(None);
         };
         let Some(table) = spi::as_owner(|| tracked_by(own_stream(&of_stream.name, key)?))? else { return Ok(None) };
-        let mut events = changes(log, request)?;
+        let mut events = forgotten_changes(log, request)?;
         let Some((id, author)) = events.last().filter(|last| last.kind != DELETED).map(|last| (last.id, last.dot.site))
         else {
             return Ok(None);
@@ -101,7 +100,7 @@ impl<'a> Call<'a> {
             && let Some(former) = self.by_key.get(&(stream, key.as_str())).copied()
             && keys.insert(key)
         {
-            events.splice(..0, changes(log, former)?);
+            events.splice(..0, forgotten_changes(log, former)?);
             oldest = former;
         }
         // The order for a former key loses that key when it is done. A later order has seen all, and so tells nothing.
@@ -127,14 +126,8 @@ impl<'a> Call<'a> {
 
 /// Returns false if a request's row is surely as the site of its order knew it. This looks at no other request.
 pub fn may_have_changed(log: &DatabaseLog, request: &Request) -> Result<bool> {
-    let events = changes(log, request)?;
+    let events = forgotten_changes(log, request)?;
     Ok(events.first().and_then(former_key).is_some() || seen_by(log, request, &events)?.len() < events.len())
-}
-
-/// Returns true if this site has destroyed the beginning of a request's row, and has only later changes of it.
-pub fn lacks_insert(log: &DatabaseLog, request: &Request) -> Result<bool> {
-    let events = if request.first.is_destroyed { changes(log, request)? } else { Vec::new() };
-    Ok(!events.is_empty() && events.iter().all(|event| event.kind != INSERTED))
 }
 
 fn former_key(event: &Event) -> Option<String> {
@@ -149,16 +142,4 @@ fn seen_by<'e>(log: &DatabaseLog, request: &Request, events: &'e [Event]) -> Res
         happened_before(&event.dot, event.hlc, order.dot.site, order.dot.lane.run(), order.hlc, &context)
     };
     Ok(events.iter().filter(is_seen).collect())
-}
-
-/// Returns the originals of the changes that a request names and that are not reverted, in total order.
-fn changes(log: &DatabaseLog, request: &Request) -> Result<Vec<Event>> {
-    let ids = request.records.iter().map(|record| record.ids(log)).collect::<Result<Vec<_>>>()?;
-    let ids = BTreeSet::from_iter(ids.into_iter().flatten());
-    let dots = Vec::from_iter(log.events_of_ids(request.first.dot.stream, &ids)?.iter().map(|event| event.dot));
-    let mut events = Vec::from_iter(log.originals(&dots)?.into_iter().map(Carried::as_insert));
-    let stands = |event: &Event| is_reverted(&event.id, |id| Ok::<_, ()>(ids.contains(id))) == Ok(false);
-    events.retain(|event| [INSERTED, UPDATED, DELETED].contains(&event.kind.as_str()) && stands(event));
-    events.sort_by(Event::cmp_total);
-    Ok(events)
 }

@@ -16,10 +16,12 @@
 //! | `hide` | hiding of events that orders name |
 //! | `request` | the owner's actions: forget, stop, approve, restore |
 //! | `other_keys` | the other keys that a row of a tracked table has had |
+//! | `lives` | the rows that one key of a tracked table has had |
 //! | `limited` | orders for one scope alone |
 //! | `recall` | the way of an order to sites that do not get its stream |
 //! | `stragglers` | events whose authors had not seen the order |
 //! | `restored` | appending the content of an order again |
+//! | `omission` | the rows of tracked tables that a restore leaves out |
 //! | `upkeep` | the way to destruction |
 //! | `destroy` | removal of originals, and of keys from orders |
 
@@ -28,6 +30,8 @@ mod destroy;
 mod hide;
 mod keep;
 mod limited;
+pub mod lives;
+mod omission;
 mod order;
 mod other_keys;
 mod outline;
@@ -55,6 +59,7 @@ pub use destroy::drop_keys;
 pub use hide::{UNEXPLAINED, fill_in, hide, learn, unexplained};
 pub use keep::Keep;
 pub use limited::{Limit, is_limited};
+pub use omission::{Omission, forgotten_changes};
 pub use order::{Order, is_order};
 pub use other_keys::{OtherKey, former_keys, later_key};
 pub use outline::{has_outline, is_blank, outline};

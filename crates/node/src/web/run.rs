@@ -125,7 +125,10 @@ fn at_edge(statement: &Statement, edge: &Edge, directory: &Path, configuration: 
             outcome.notes = ordered.warnings;
         }
         Statement::Decide(id, decision) => edge.decide_forgetting(*id, *decision)?,
-        Statement::Restore(id) => number = Some(edge.restore_forgotten(*id)?),
+        Statement::Restore(id) => {
+            let (count, warnings) = edge.restore_with_warnings(*id)?;
+            (number, outcome.notes) = (Some(count), warnings);
+        }
         Statement::Invite(options, replaced) => {
             outcome.code = Some(invite(edge, configuration, options)?);
             if let Some(site) = replaced {

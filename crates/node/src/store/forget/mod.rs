@@ -16,10 +16,10 @@ use std::time::Duration;
 
 use gundb_core::SiteId;
 use gundb_core::definitions::TABLE_TRACKED;
-use gundb_core::forget::{self, Decision, ForgetError, Forgotten, Keep, LogMut, Request, Target};
+use gundb_core::forget::{self, Decision, ForgetError, Forgotten, Keep, LogMut, Omission, Request, Target};
 use gundb_core::log::Log;
 use gundb_core::members::Members;
-use gundb_core::retention::cut_to_restore;
+use gundb_core::retention::{covers, cut_to_restore, group_of_table, is_tracked};
 use gundb_core::stream_name::system_stream;
 use gundb_trust::Key;
 use uuid::Uuid;
@@ -66,8 +66,22 @@ impl Edge {
         self.writer.call(true, move |writing| {
             let mut count = 0;
             let mut warnings = Vec::new();
+            let name = |request: &Request| Some(writing.state.definitions.name(request.first.dot.stream)?.to_owned());
+            let streams = BTreeSet::from_iter(forget::requests_of(writing, id)?.iter().filter_map(name));
             for request in &steered(writing, id)? {
                 let stream = writing.state.definitions.name(request.first.dot.stream).unwrap_or_default();
+                let group = group_of_table(writing, stream)?;
+                let has_order_in_scope = group.is_some_and(|group| streams.iter().any(|other| covers(&group, other)));
+                if is_tracked(writing, stream)?
+                    && let Some(omission) = Omission::of(writing, request, has_order_in_scope)?
+                {
+                    warnings.push(match omission.words(stream) {
+                        (message, Some(hint)) => format!("{message}. {hint}"),
+                        (message, None) => message,
+                    });
+                    omission.settle(writing, request)?;
+                    continue;
+                }
                 let cut = cut_to_restore(writing, stream, request)?;
                 let doubt = forget::lost_concurrency(writing, request)?;
                 let events = forget::restore_under(writing, request, cut.as_ref())?;

@@ -2,21 +2,22 @@
 //!
 //! Must hold: without the events of one life, the other lives of the key are as they were.
 
-use crate::error::Result;
-use crate::forget::log::DatabaseLog;
-use crate::tracking::past::forget::{first_text, texts_of};
-use crate::tracking::table::Tracked;
-use gundb_core::fold::{REVERTED, is_reverted, revert_id};
-use gundb_core::forget::is_order;
-use gundb_core::log::Log;
-use gundb_core::tracked::{BECAME, Carried, DELETED, INSERTED, SEEN, WAS};
-use gundb_core::{Clock, Epoch, Event, Hlc, StreamId, happened_before};
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
+
 use uuid::Uuid;
 
+use super::content::{object, text};
+use super::is_order;
+use crate::fold::{REVERTED, is_reverted, revert_id};
+use crate::log::Log;
+use crate::tracked::{BECAME, Carried, DELETED, INSERTED, SEEN, WAS};
+use crate::{Clock, Epoch, Event, StreamId, happened_before};
+
 /// An insert, and the events whose authors had seen no later insert of its key.
+#[derive(Debug)]
 pub struct Life {
+    /// The key.
     pub key: String,
     /// The events in total order, each with false if it is a revert or reverted.
     events: Vec<(Event, bool)>,
@@ -29,6 +30,7 @@ pub struct Life {
 }
 
 impl Life {
+    /// Returns the events in total order.
     pub fn events(&self) -> impl Iterator<Item = &Event> {
         self.events.iter().map(|(event, _)| event)
     }
@@ -43,39 +45,28 @@ impl Life {
         self.events.iter().any(|(event, stands)| *stands && event.id == *id)
     }
 
-    /// Returns the values that these properties have had, in order, each with the stamp of their write. None stands for
-    /// values of which one is NULL.
-    pub fn values(&self, table: &Tracked, properties: &[&str]) -> Vec<Option<(Vec<String>, Hlc)>> {
-        let first = properties.iter().map(|property| ((*property).to_owned(), first_text(table, property)));
-        let (mut values, mut all) = (first.collect::<BTreeMap<_, _>>(), Vec::new());
-        for (event, _) in self.events.iter().filter(|(event, stands)| *stands || event.kind == INSERTED) {
-            let mut texts = texts_of(&event.data);
-            texts.retain(|property, _| properties.contains(&property.as_str()));
-            let written = if texts.is_empty() { Hlc::MIN } else { event.hlc };
-            if all.is_empty() || !texts.is_empty() {
-                values.append(&mut texts);
-                let texts = properties.iter().map(|property| values.get(*property)?.clone());
-                all.push(texts.collect::<Option<_>>().map(|texts| (texts, written)));
-            }
-        }
-        all
+    /// Returns the inserts, and the other events that are not reverted.
+    pub fn writes(&self) -> impl Iterator<Item = &Event> {
+        self.events.iter().filter(|(event, stands)| *stands || event.kind == INSERTED).map(|(event, _)| event)
     }
 }
 
 /// Reads the lives of keys in one stream.
-pub struct Lives<'a> {
-    log: &'a DatabaseLog,
+#[derive(Debug)]
+pub struct Lives<'a, L> {
+    log: &'a L,
     stream: StreamId,
     contexts: BTreeMap<Epoch, Clock>,
 }
 
-impl<'a> Lives<'a> {
-    pub fn new(log: &'a DatabaseLog, stream: StreamId) -> Lives<'a> {
+impl<'a, L: Log> Lives<'a, L> {
+    /// Creates a reader, which keeps the epochs that it has read.
+    pub fn new(log: &'a L, stream: StreamId) -> Self {
         Lives { log, stream, contexts: BTreeMap::new() }
     }
 
     /// Returns the lives of a key, in the order of their inserts.
-    pub fn of_key(&mut self, key: &str) -> Result<Vec<Life>> {
+    pub fn of_key(&mut self, key: &str) -> Result<Vec<Life>, L::Error> {
         let events = events_of_key(self.log, self.stream, key)?;
         let reverts: BTreeSet<_> = events.iter().filter(|event| event.kind == REVERTED).map(|event| event.id).collect();
         let (mut lives, mut life_of_id) = (Vec::<Life>::new(), BTreeMap::new());
@@ -95,16 +86,16 @@ impl<'a> Lives<'a> {
                 (None, REVERTED) => None,
                 (None, _) => self.last_seen(&lives, &event)?,
             };
-            let Some(index) = index else { continue };
+            let Some((index, life)) = index.and_then(|index| Some((index, lives.get_mut(index)?))) else { continue };
             life_of_id.extend([(event.id, index), (revert_id(&event.id), index)]);
-            lives[index].inserts.extend((event.kind == INSERTED).then(|| event.clone()));
-            lives[index].events.push((event, stands));
+            life.inserts.extend((event.kind == INSERTED).then(|| event.clone()));
+            life.events.push((event, stands));
         }
         Ok(lives)
     }
 
     /// Returns a life, and those that its row has had under former keys.
-    pub fn with_former(&mut self, life: Life) -> Result<Vec<Life>> {
+    pub fn with_former(&mut self, life: Life) -> Result<Vec<Life>, L::Error> {
         let mut lives = vec![life];
         while let Some(insert) = lives.last().and_then(|last| last.inserts.first())
             && let Some(key) = member(insert, WAS)
@@ -121,7 +112,7 @@ impl<'a> Lives<'a> {
     }
 
     /// Ends the lives that a delete has seen. Returns the one to which it belongs; None if several need it.
-    fn end(&mut self, lives: &mut [Life], delete: &Event) -> Result<Option<usize>> {
+    fn end(&mut self, lives: &mut [Life], delete: &Event) -> Result<Option<usize>, L::Error> {
         let mut ended = Vec::new();
         for (index, life) in lives.iter_mut().enumerate().filter(|(_, life)| life.is_alive) {
             if self.has_seen(delete, life)? {
@@ -136,7 +127,7 @@ impl<'a> Lives<'a> {
         }
     }
 
-    fn last_seen(&mut self, lives: &[Life], event: &Event) -> Result<Option<usize>> {
+    fn last_seen(&mut self, lives: &[Life], event: &Event) -> Result<Option<usize>, L::Error> {
         for (index, life) in lives.iter().enumerate().rev() {
             if self.has_seen(event, life)? {
                 return Ok(Some(index));
@@ -146,7 +137,7 @@ impl<'a> Lives<'a> {
     }
 
     /// Returns true if the author of an event had seen the insert of a life.
-    fn has_seen(&mut self, event: &Event, life: &Life) -> Result<bool> {
+    fn has_seen(&mut self, event: &Event, life: &Life) -> Result<bool, L::Error> {
         let is_known = |context: &Clock| {
             let (site, run) = (event.dot.site, event.dot.lane.run());
             life.inserts.iter().any(|insert| happened_before(&insert.dot, insert.hlc, site, run, event.hlc, context))
@@ -163,7 +154,7 @@ impl<'a> Lives<'a> {
 }
 
 /// Returns the events of a key in total order, with carried rows as copies of their inserts.
-pub fn events_of_key(log: &DatabaseLog, stream: StreamId, key: &str) -> Result<Vec<Event>> {
+pub fn events_of_key<L: Log>(log: &L, stream: StreamId, key: &str) -> Result<Vec<Event>, L::Error> {
     let events = log.events_of_key(stream, key, usize::MAX)?.into_iter();
     let mut events = Vec::from_iter(events.filter(|event| !is_order(event)).map(Carried::as_insert));
     events.sort_by(Event::cmp_total);
@@ -172,5 +163,5 @@ pub fn events_of_key(log: &DatabaseLog, stream: StreamId, key: &str) -> Result<V
 
 /// Returns a member of an event's meta.
 fn member(event: &Event, name: &str) -> Option<String> {
-    texts_of(&event.meta).remove(name)?
+    text(object(&event.meta).get(name)).map(str::to_owned)
 }
