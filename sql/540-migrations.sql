@@ -40,8 +40,8 @@ CREATE FUNCTION gundb.accept_schema() RETURNS void
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_accept_schema';
 COMMENT ON FUNCTION gundb.accept_schema() IS
     'Ends the present warnings about the schema of this site. At the author those are changes without a step, and '
-    'writes to tables that a step has removed. At a follower they are its differences from the author. Error 42501 '
-    'unless you own all tracked tables.';
+    'writes to tables that a step has removed. At a follower they are its differences from the author, and rows that '
+    'a script has missed in a scope that it may not write. Error 42501 unless you own all tracked tables.';
 
 CREATE FUNCTION gundb.pass_over() RETURNS trigger
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_pass_over';

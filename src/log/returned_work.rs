@@ -1,13 +1,14 @@
-//! Notes what a restore has left behind events that come back: the positions of consumers, and sequences.
+//! Notes what a restore has left behind events that come back: the positions of consumers, sequences, and scripts.
 //!
 //! A consumer's work and its position commit together. But a restore or a failover can lose both, and peers then return
 //! only the events. Nothing says which consumer has caused an event, so each one is named that could have.
 
-use crate::catalog::{self, EarlierConsumer, quote_literal};
+use crate::catalog::{self, EarlierConsumer, ReturnedLanes, SchemaNote, SchemaProgress, quote_literal};
 use crate::error::Result;
 use crate::log::{heads, place, run};
 use crate::pg::scan::Visibility;
 use crate::pg::spi;
+use crate::state::transaction;
 use gundb_core::definitions::SEQUENCE_DECLARED;
 use gundb_core::health::{Problem, returned_work};
 use gundb_core::milliseconds::DAY_MS;
@@ -90,6 +91,10 @@ pub fn note(events: &[&Event]) -> Result<()> {
         catalog::set_trust_note(&lost_sequence(event.hlc), Some("true"))?;
     }
     let Some(since) = work.iter().map(|event| event.hlc).min() else { return Ok(()) };
+    if SchemaProgress::exists()? {
+        ReturnedLanes::add(work.iter().map(|event| event.dot))?;
+        transaction::with(|t| t.peers_changed = true);
+    }
     // The events that the work has read may come back after it.
     let mut seen = Clock::new();
     for epoch in BTreeSet::from_iter(work.iter().map(|event| event.epoch_id())) {

@@ -1,6 +1,6 @@
 //! `accept_schema`, and the worker's part in the accounts that it concerns.
 
-use crate::catalog::{self, SchemaNote};
+use crate::catalog::{self, SchemaNote, UnmarkedRows};
 use crate::error::{Error, Result, state};
 use crate::migration::account::{self, Accepted};
 use crate::migration::plan::{Plan, starting_at};
@@ -17,6 +17,7 @@ sql_function! {
         }
         role::lock()?;
         account::accept().and_then(|()| removal::keep_up(true))?;
+        UnmarkedRows::delete()?;
         Accepted(status::differences(&Plan::read()?)?.into_iter().collect()).write()?;
         transaction::with(|t| t.peers_changed = true);
         Ok(call.void())

@@ -1,5 +1,6 @@
 //! The health check `migrations`.
 
+use crate::catalog::{SchemaNote, UnmarkedRows};
 use crate::error::Result;
 use crate::migration::plan::{Duty, Plan};
 use crate::migration::status::{SiteStatus, State, has_followers};
@@ -42,6 +43,15 @@ pub fn check() -> Result<Finding> {
         problems.push(Problem::warning(Code::SiteOutdated, message).about_all(&outdated).advise("Update gundb there."));
     }
     problems.extend(removal::problems()?);
+    for (step, table, scope) in UnmarkedRows::read()?.unwrap_or_default().0 {
+        let message = format!(
+            "Step {step} has run here without rows of {table} that a restore had lost. They are back, in {scope}, which \
+             this site may not write."
+        );
+        let advice = "Compare this site's writes there with the script in gundb.migration, and correct the rows at a \
+                      site that may. Then run here";
+        problems.push(Problem::warning(Code::StepMissedWrite, message).about(&table).command(advice, ACCEPT));
+    }
     problems.extend(positions(&sites));
     if let Some(progress) = plan.progress.as_ref().filter(|progress| !progress.skipped.is_empty()) {
         problems.push(Problem::note(format!("Skipped here, with all like them: {}.", progress.skipped.join("; "))));

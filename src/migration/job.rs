@@ -1,25 +1,21 @@
 //! The transactions of the process that runs steps. It has logged in as the owner, so no statement, and no trigger at
 //! the commit, can get back to other rights.
 
-use crate::catalog::{self, BlindScript, Following, SchemaNote, SchemaProgress, SchemaStage, StepFailure};
-use crate::error::{Error, Failure, Result, internal, state};
+use crate::catalog::{self, Following, SchemaNote, SchemaProgress, SchemaStage, StepFailure};
+use crate::error::{Error, Failure, Result, state};
 use crate::log::place::{Standing, standing};
-use crate::log::{heads, run};
 use crate::migration::entries::{Body, Entries};
 use crate::migration::plan::{Duty, Job, Plan, starting_at};
 use crate::migration::script::{self, excerpt};
 use crate::migration::statement::{Statements, quotable, track_schemas};
 use crate::migration::status::Report;
-use crate::migration::{account, lists, removal, returned, role};
-use crate::pg::scan::Visibility;
+use crate::migration::{account, lists, moment, removal, role};
 use crate::pg::{activity, guc, parser};
-use crate::state::step::{self, Part, Runner};
+use crate::state::step::{self, Runner};
 use crate::state::transaction;
 use crate::tracking::migrations::later_rows;
 use crate::tracking::partitions::{hidden, reveal};
-use gundb_core::migration::{Entry, Kind, Moment, Position};
-use gundb_core::{Epoch, Hlc, Run, StreamId};
-use std::collections::BTreeSet;
+use gundb_core::migration::{Entry, Kind};
 use std::ffi::CString;
 
 /// Maximum skipped statements that a site lists.
@@ -35,8 +31,6 @@ pub struct Attempt {
     /// The message of its error, if that quotes no row.
     message: Option<String>,
     statements: Statements,
-    /// The note to store with the step.
-    blind: Option<BlindScript>,
 }
 
 impl Attempt {
@@ -45,7 +39,6 @@ impl Attempt {
         let is_dump = entry.head.kind == Kind::Dump;
         let afterwards = self.run_body(entry, is_dump).inspect_err(|failure| self.note(failure))?;
         let before = confirm(job)?.progress;
-        self.blind.take().map_or(Ok(()), returned::note)?;
         let progress = match before {
             _ if is_dump => SchemaProgress { stage: SchemaStage::Loaded, afterwards, ..starting_at(entry.position()) },
             Some(before) if before.stage == SchemaStage::Loaded => before,
@@ -100,12 +93,10 @@ impl Attempt {
         let mut body = Body::of(entry)?;
         let emptied = hidden::named_among(core::mem::take(&mut body.emptied), false)?;
         let total: usize = body.parts.iter().map(|part| part.statements.len()).sum();
-        let moment = if is_dump { None } else { Some(moment_of(entry)?) };
+        let moment = if is_dump { None } else { Some(moment::of_step(entry)?) };
         transaction::with(|t| t.step.get_or_insert_default().number = moment.as_ref().map(|moment| moment.step));
         let own_step = moment.as_ref().filter(|moment| moment.author == moment.here.0);
         let before = own_step.map(|_| removal::before()).transpose()?;
-        let of_other = moment.as_ref().filter(|_| own_step.is_none());
-        self.blind = of_other.map_or(Ok(None), |moment| returned::before(moment.step, &body.parts))?;
         step::set_roles(body.roles.take());
         self.statements.is_dump = is_dump;
         for table in if body.untracked.is_empty() { Vec::new() } else { catalog::shaped_tables()? } {
@@ -115,14 +106,7 @@ impl Attempt {
         }
         for part in &body.parts {
             if let Some(moment) = &moment {
-                let before = part.epoch.map(|number| catalog::epoch_clock(&moment.author, moment.run, number));
-                later_rows::set_moment(Moment {
-                    context: before.transpose()?.flatten().unwrap_or_else(|| moment.context.clone()),
-                    hlc: part.ended.unwrap_or(moment.hlc),
-                    lacking: lacking_streams(entry, part)?,
-                    is_unproven: part.is_unproven,
-                    ..moment.clone()
-                })?;
+                later_rows::set_moment(moment::of_part(entry, moment, part)?)?;
             }
             self.statements.begin_part();
             script::run(part, Runner::Follower, |text| {
@@ -179,51 +163,6 @@ fn confirm(job: &Job) -> Result<Plan> {
     } else {
         Err(Error::new(state::SERIALIZATION, "the step is no longer due").into())
     }
-}
-
-/// Returns the time of a step. A replacement has that of the step that it replaces.
-fn moment_of(entry: &Entry) -> Result<Moment> {
-    let Position { number: step, id } = entry.position();
-    let original = match entry.head.kind {
-        Kind::Step => entry.site,
-        _ => Entries::read()?.all.iter().find(|other| other.id == id).map_or(entry.site, |other| other.site),
-    };
-    let event = catalog::event_of_entry(id, original)?
-        .map_or_else(|| catalog::event_of_entry(entry.id, entry.site), |it| Ok(Some(it)))?;
-    let (_, running) = run::open()?;
-    let here = (run::site()?, Run::new(running.run).ok_or_else(|| internal("the site has no run"))?);
-    // A replacement may still wait behind a step that has never arrived.
-    let (hlc, Epoch { site: author, run, number }) =
-        event.unwrap_or((Hlc::MAX, Epoch { site: entry.site, run: here.1, number: 0 }));
-    let context = catalog::epoch_clock(&author, run, number)?.unwrap_or_default();
-    let reports = catalog::first_reports_of(step)?;
-    Ok(Moment {
-        step,
-        author,
-        run,
-        hlc,
-        context,
-        lacking: BTreeSet::new(),
-        reported: reports.iter().map(|report| (report.site, report.hlc)).collect(),
-        reported_in: reports.iter().rfind(|report| report.site == here.0).map(|report| report.run),
-        is_unproven: false,
-        here,
-    })
-}
-
-/// Returns the streams in which a script has changed rows at its author, and which lack those events here.
-fn lacking_streams(entry: &Entry, part: &Part) -> Result<BTreeSet<StreamId>> {
-    let mut lacking = BTreeSet::from_iter(part.changed.iter().map(|name| StreamId::of_name(name)));
-    if !lacking.is_empty()
-        && let Some((_, made)) = catalog::event_of_entry(entry.id, entry.site)?
-    {
-        heads::each(None, Visibility::Latest, |table, site, lane, head| {
-            if (site, lane.run()) == (made.site, made.run) && Some(head.hlc) > part.begun {
-                lacking.remove(&table.stream);
-            }
-        })?;
-    }
-    Ok(lacking)
 }
 
 fn is_passing(sqlstate: &str) -> bool {

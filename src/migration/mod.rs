@@ -18,6 +18,7 @@
 //! | `record` | the DDL of clients |
 //! | `follow` | `follow_schema` |
 //! | `job`, `statement` | the transactions of the process that runs steps; one statement there |
+//! | `moment` | the place of a step among the events of all sites |
 //! | `returned` | rows that a restored follower gets back after a script |
 //! | `status`, `health` | the state of each site, and its problems |
 
@@ -30,6 +31,7 @@ pub mod follow;
 pub mod health;
 pub mod job;
 mod lists;
+mod moment;
 pub mod plan;
 pub mod record;
 mod rehearsal;

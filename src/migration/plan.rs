@@ -128,7 +128,7 @@ impl DutyFacts for Plan {
     }
 
     fn lacks_own_rows(&self) -> Result<bool> {
-        lacks_own_events(self.role.own, |_| false)
+        lacks_own_rows(self.role.own)
     }
 
     fn has_unjoined_tables(&self, steps: &Steps, after: Range<u32>) -> Result<bool> {
@@ -204,9 +204,8 @@ pub fn are_entries_coming() -> Result<bool> {
     })
 }
 
-/// Returns true if this site lacks events of its own in tracked tables or in the streams for which `counts` holds, and
-/// expects a peer to bring them.
-pub fn lacks_own_events(own: SiteId, counts: impl Fn(&str) -> bool) -> Result<bool> {
+/// Returns true if this site lacks events of its own in tracked tables, and expects a peer to bring them.
+pub fn lacks_own_rows(own: SiteId) -> Result<bool> {
     spi::as_owner(|| {
         let known = catalog::clocks_of_trusted_peers()?.iter().fold(Clock::new(), |all, clock| all.join(clock));
         let lacking = known.of_site(own).difference(&heads::clock(None, Visibility::Latest)?);
@@ -217,6 +216,6 @@ pub fn lacks_own_events(own: SiteId, counts: impl Fn(&str) -> bool) -> Result<bo
         let (streams, links) = (catalog::current_streams()?, catalog::link_filters()?);
         let tables = lacking.iter().filter_map(|dot| streams.by_id(dot.stream));
         let mut expected = tables.filter(|stream| links.iter().any(|link| link.brings(&stream.name)));
-        expected.try_fold(false, |any, stream| Ok(any || counts(&stream.name) || catalog::is_history(stream.table)?))
+        expected.try_fold(false, |any, stream| Ok(any || catalog::is_history(stream.table)?))
     })
 }

@@ -1,92 +1,108 @@
-//! Rows that a restored follower gets back after it has run a script.
+//! Marks the rows that a restored follower has got back after a script. [`ReturnedWrites`] decides.
 //!
-//! A follower fetches its lost events before it runs a step. But until a peer has answered, it knows of none, and it
-//! must not wait for a line. So it notes such scripts, and marks the rows that they turn out to have missed.
+//! Must hold: own events are noted by the transaction that stores them, and the worker looks at them before it starts
+//! another step. So the steps that have run by then have not seen them.
 
-use crate::catalog::{self, BlindScript, BlindScripts, SchemaNote};
+use crate::catalog::{self, ReturnedLanes, SchemaNote, UnmarkedRows};
 use crate::error::Result;
-use crate::log::{heads, run};
-use crate::migration::plan::lacks_own_events;
+use crate::migration::entries::Body;
+use crate::migration::moment;
+use crate::migration::plan::{Plan, lacks_own_rows};
 use crate::pg::scan::{EventScan, Visibility};
 use crate::pg::spi;
-use crate::state::step::Part;
 use crate::tracking::migrations::later_rows;
-use crate::tracking::past::histories::{Histories, with_histories};
-use crate::tracking::table;
-use gundb_core::stream_name::SYSTEM_STREAM;
-use gundb_core::tracked::{Action, Doubt};
-use gundb_core::{Clock, Run, SiteId};
-use std::collections::BTreeSet;
+use crate::tracking::past::histories::{Histories, change, with_histories};
+use crate::tracking::scopes::streams::may_write;
+use crate::tracking::table::{self, Part, Tracked};
+use gundb_core::migration::{Kind, Moment, ReturnedWrites, ancestors};
+use gundb_core::tracked::Doubt;
+use gundb_core::{Clock, Dot, Epoch, Hlc, StreamId};
+use std::collections::{BTreeMap, BTreeSet};
 
-/// Returns the note for a step that is about to run, if it writes tracked tables and no peer has answered.
-pub fn before(step: u32, parts: &[Part]) -> Result<Option<BlindScript>> {
-    let written = Vec::from_iter(parts.iter().filter(|part| part.begun.is_some()).map(|part| part.written.clone()));
-    if written.is_empty() || !catalog::awaits_trusted_peer()? {
-        return Ok(None);
+/// A script of another site that has run here, and has written tracked tables.
+struct Script {
+    moment: Moment,
+    /// The own streams of those tables; None if they are not known.
+    written: Option<Vec<String>>,
+    /// This site's first reports of the step.
+    reports: Vec<(Dot, Hlc)>,
+}
+
+/// Marks the rows that scripts have missed. Returns true while it waits for more events of this site, which may have
+/// their results. The caller has the lock of steps.
+pub fn mark_missed(plan: &Plan) -> Result<bool> {
+    if !ReturnedLanes::exists()? {
+        return Ok(false);
     }
-    let own = spi::as_owner(|| heads::clock(None, Visibility::Latest))?.of_site(run::site()?);
-    let written = written.into_iter().collect::<Option<Vec<_>>>().map(|streams| streams.concat());
-    Ok(Some(BlindScript { step, written, run: run::open()?.1.run, at: run::next_stamp()?, own }))
-}
-
-/// Stores such a note. The caller has the lock of steps.
-pub fn note(script: BlindScript) -> Result<()> {
-    let mut all = BlindScripts::read()?.unwrap_or_default();
-    all.0.push(script);
-    all.write()
-}
-
-/// Marks the rows that noted scripts have missed, once this site has its events back. Returns true while notes are
-/// left. The caller has the lock of steps.
-pub fn mark_missed(own: SiteId) -> Result<bool> {
-    let Some(BlindScripts(scripts)) = BlindScripts::read()? else { return Ok(false) };
-    if catalog::awaits_trusted_peer()? || lacks_own_events(own, |stream| stream == SYSTEM_STREAM)? {
+    if lacks_own_rows(plan.role.own)? {
         return Ok(true);
     }
-    let held = heads::clock(None, Visibility::Latest)?.of_site(own);
-    for script in &scripts {
-        // Stamps cannot tell: lost events may have later ones than the script.
-        let later_runs = catalog::runs_after(script.at)?;
-        let is_earlier = |run: Run| run.number() != script.run && !later_runs.contains(&run);
-        // If it had run the script before the restore, the results have come back too.
-        if catalog::first_reports_of(script.step)?.iter().any(|report| report.site == own && is_earlier(report.run)) {
-            continue;
-        }
-        let returned = Clock::from_iter(held.difference(&script.own).iter().filter(|head| is_earlier(head.lane.run())));
-        let mut tables = catalog::tracked_tables()?;
-        tables.retain(|(_, stream)| script.written.as_ref().is_none_or(|written| written.contains(stream)));
-        for (table, _) in tables {
-            for part in table::find(table)?.map_or(Ok(Vec::new()), |tracked| tracked.parts())? {
-                let mut keys = with_histories(&part, Visibility::Latest, |it| missed_keys(it, script, &returned))?;
-                keys.retain(|key| part.without_prefix(key).is_some());
-                if !keys.is_empty() {
-                    later_rows::mark(&part, &keys, script.step, Doubt::PassedOver)?;
-                }
+    let firsts = ReturnedLanes::take()?;
+    let scripts = scripts(plan)?;
+    for (table, stream) in catalog::tracked_tables()? {
+        let scripts =
+            Vec::from_iter(scripts.iter().filter(|it| it.written.as_ref().is_none_or(|all| all.contains(&stream))));
+        let Some(tracked) = table::find(table)?.filter(|_| !scripts.is_empty()) else { continue };
+        for part in tracked.parts()? {
+            if firsts.iter().any(|first| first.stream == StreamId::of_name(part.stream_name())) {
+                let missed = with_histories(&part, Visibility::Latest, |it| missed_keys(it, &firsts, &scripts))?;
+                missed.into_iter().try_for_each(|(step, keys)| mark(&part, step, keys))?;
             }
         }
     }
-    BlindScripts::delete().map(|()| false)
+    Ok(false)
 }
 
-/// Returns the keys of the rows that the returned events have written, and that a script has not changed.
-fn missed_keys(histories: &Histories, script: &BlindScript, returned: &Clock) -> Result<Vec<String>> {
-    let mut keys = BTreeSet::new();
-    for head in returned.iter().filter(|head| head.stream == histories.stream.id) {
-        let after = script.own.get(head.site, head.stream, head.lane);
-        let lane = EventScan::Lane { index: histories.stream.primary_key, site: head.site, lane: head.lane, after };
-        histories.walk(lane, |event| {
-            keys.extend(event.key.map(str::to_owned));
-            Ok(())
-        })?;
+/// A step counts together with its replacements, since the site may have run any of them.
+fn scripts(plan: &Plan) -> Result<Vec<Script>> {
+    let (Some(progress), own) = (&plan.progress, plan.role.own) else { return Ok(Vec::new()) };
+    let line = ancestors(&plan.entries.all, plan.role.author().unwrap_or(own), progress.position);
+    let done = line.iter().map(|entry| entry.position()).filter(|position| position.number > progress.start);
+    let done = BTreeSet::from_iter(done.map(|position| position.id));
+    let mut scripts = Vec::new();
+    for entry in plan.entries.all.iter().filter(|it| it.head.kind != Kind::Dump && done.contains(&it.position().id)) {
+        let parts = Body::find(entry)?.unwrap_or_default().parts;
+        for part in parts.into_iter().filter(|part| part.begun.is_some() && entry.site != own) {
+            let moment = moment::of_part(entry, &moment::of_step(entry)?, &part)?;
+            let reports = catalog::first_reports_of(moment.step)?.into_iter().filter(|report| report.dot.site == own);
+            scripts.push(Script {
+                moment,
+                written: part.written,
+                reports: reports.map(|it| (it.dot, it.hlc)).collect(),
+            });
+        }
     }
-    let mut missed = Vec::new();
-    for key in keys {
-        let changes = histories.changes(&key)?;
-        // Another follower may have converted the row. Otherwise the two changes are listed as concurrent.
-        let is_converted = changes.iter().any(|change| change.step == Some(script.step));
-        let is_deleted =
-            changes.iter().max_by_key(|it| it.mark.hlc).is_none_or(|it| matches!(it.action, Action::Delete));
-        missed.extend((!is_converted && !is_deleted).then_some(key));
+    Ok(scripts)
+}
+
+/// Returns the keys of the rows that scripts have missed, by their steps.
+fn missed_keys(histories: &Histories, firsts: &[Dot], scripts: &[&Script]) -> Result<BTreeMap<u32, BTreeSet<String>>> {
+    let context = |epoch: &Epoch| -> Result<Clock> {
+        let read = || catalog::epoch_clock(&epoch.site, epoch.run, epoch.number);
+        Ok(spi::with_latest_snapshot(read)?.unwrap_or_default())
+    };
+    let mut writes = ReturnedWrites::new(histories.stream.id);
+    for &Dot { site, lane, seq, .. } in firsts.iter().filter(|first| first.stream == histories.stream.id) {
+        let lane = EventScan::Lane { index: histories.stream.primary_key, site, lane, after: seq.saturating_sub(1) };
+        histories.walk(lane, |event| event.key.map_or(Ok(()), |key| writes.add(key, &change(event), context)))?;
+    }
+    let mut missed = BTreeMap::<_, BTreeSet<_>>::new();
+    for Script { moment, reports, .. } in scripts {
+        for (key, marks) in writes.missed_by(moment, reports) {
+            if histories.tracked.without_prefix(key).is_some() && histories.of(key)?.lacks_step(moment.step, &marks) {
+                missed.entry(moment.step).or_default().insert(key.to_owned());
+            }
+        }
     }
     Ok(missed)
+}
+
+/// No peer would take a mark in a scope that this site may not write, and nobody could close it.
+fn mark(part: &Tracked, step: u32, keys: BTreeSet<String>) -> Result<()> {
+    if !matches!(part.part, Part::Scope(_)) || spi::with_latest_snapshot(|| may_write(part))? {
+        return later_rows::mark(part, &Vec::from_iter(keys), step, Doubt::PassedOver);
+    }
+    let mut unmarked = UnmarkedRows::read()?.unwrap_or_default();
+    unmarked.0.insert((step, catalog::quoted_table(part.table)?, part.stream_name().to_owned()));
+    unmarked.write()
 }

@@ -184,10 +184,10 @@ fn look(ended: Option<StepFailure>, is_running: bool) -> Result<Look> {
         report.publish(plan.role.own)?;
     }
     let has_begun = is_final && accept::keep_up(&plan)?;
-    let awaits_own = is_final && returned::mark_missed(plan.role.own)?;
+    let awaits_own = is_final && returned::mark_missed(&plan)?;
     let pause = match report.state {
-        _ if has_begun || !may_start || matches!(duty, Duty::Wait(_)) => SOON,
-        State::Done | State::Unknown if is_final && !awaits_own => WHILE_DONE,
+        _ if has_begun || awaits_own || !may_start || matches!(duty, Duty::Wait(_)) => SOON,
+        State::Done | State::Unknown if is_final => WHILE_DONE,
         _ => WHILE_OPEN,
     };
     let job = if let Duty::Run(job) = duty { Some(job) } else { None };

@@ -7,8 +7,8 @@ use crate::error::{Error, Result, state};
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
 use gundb_core::definitions::SCHEMA_REPORTED;
 use gundb_core::forget::HASH;
-use gundb_core::stream_name::SCHEMA_STREAM;
-use gundb_core::{Clock, Epoch, Hlc, Run, SiteId, StreamId};
+use gundb_core::stream_name::{SCHEMA_STREAM, system_stream};
+use gundb_core::{Clock, Dot, Epoch, Hlc, SiteId, StreamId};
 use pgrx::pg_sys::Oid;
 use uuid::Uuid;
 
@@ -93,18 +93,23 @@ pub fn event_of_entry(id: Uuid, site: SiteId) -> Result<Option<(Hlc, Epoch)>> {
 
 /// The event by which a site has reported a step.
 pub struct FirstReport {
-    pub site: SiteId,
-    pub run: Run,
+    pub dot: Dot,
     pub hlc: Hlc,
 }
 
 /// Returns the events by which runs first reported the step with this number, or a later one. The oldest comes last.
 pub fn first_reports_of(step: u32) -> Result<Vec<FirstReport>> {
-    let statement = "SELECT * FROM (SELECT DISTINCT ON (site, lane) site, lane, hlc FROM gundb.definition
+    let statement = "SELECT * FROM (SELECT DISTINCT ON (site, lane) site, lane, hlc, seq FROM gundb.definition
                                      WHERE key = $1 AND type = $2 AND data->'position'->'number' >= to_jsonb($3)
                                      ORDER BY site, lane, hlc) first ORDER BY hlc DESC";
     let args = [arg::text(SCHEMA_STREAM), arg::text(SCHEMA_REPORTED), arg::int8(step.into())];
-    let report = |row: Row| Some(FirstReport { site: row.site(1)?, run: row.lane(2)?.run(), hlc: row.hlc(3)? });
+    let report = |row: Row| {
+        let seq = row.int8(4)?.cast_unsigned();
+        Some(FirstReport {
+            dot: Dot { site: row.site(1)?, stream: system_stream(), lane: row.lane(2)?, seq },
+            hlc: row.hlc(3)?,
+        })
+    };
     Query::owner(Mode::Latest).rows(statement, &args, report)
 }
 
@@ -167,15 +172,6 @@ pub fn clocks_of_peers() -> Result<Vec<Clock>> {
     Query::owner(Mode::Latest)
         .unlogged()
         .filter_map("SELECT holds FROM gundb.peer_state", &[], |row| row.clock(1).ok()?)
-}
-
-/// Returns true if peers may bring this site its own events, and none has said since the server's start which it holds.
-/// An older word may have come back with a backup.
-pub fn awaits_trusted_peer() -> Result<bool> {
-    let statement = "SELECT FROM gundb.peer p LEFT JOIN gundb.peer_state s ON s.name = p.name AND s.role = ''
-                      WHERE p.accept = 'any'
-                     HAVING bool_and((s.holds IS NOT NULL AND s.last_contact > pg_postmaster_start_time()) IS NOT TRUE)";
-    Ok(Query::owner(Mode::Latest).unlogged().count(statement, &[])? > 0)
 }
 
 /// Like [`clocks_of_peers`], for those that may bring this site its own events.

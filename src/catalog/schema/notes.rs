@@ -6,9 +6,10 @@ use crate::error::{Result, internal};
 use crate::pg::spi::{Mode, arg};
 use gundb_core::migration::Position;
 pub use gundb_core::migration::duty::SchemaStage;
-use gundb_core::{Clock, Hlc, as_text};
+use gundb_core::{Dot, as_text};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 /// A value of which a site has at most one. It is read and written as of now.
@@ -20,8 +21,7 @@ pub trait SchemaNote: Serialize + DeserializeOwned {
             return Ok(None);
         }
         let text = run("SELECT value::text FROM gundb.schema_note WHERE name = $1", &[Self::NAME])?;
-        let damaged = |why| internal(format!("gundb.schema_note holds a damaged row: {why}"));
-        text.map(|text| serde_json::from_str(&text).map_err(damaged)).transpose()
+        text.as_deref().map(parse).transpose()
     }
 
     fn exists() -> Result<bool> {
@@ -43,6 +43,10 @@ pub trait SchemaNote: Serialize + DeserializeOwned {
 fn run(statement: &str, texts: &[&str]) -> Result<Option<String>> {
     let args = Vec::from_iter(texts.iter().map(|text| arg::text(text)));
     Ok(Query::owner(Mode::Latest).rows(statement, &args, |row| row.text(1))?.pop())
+}
+
+fn parse<T: SchemaNote>(text: &str) -> Result<T> {
+    serde_json::from_str(text).map_err(|why| internal(format!("gundb.schema_note holds a damaged row: {why}")))
 }
 
 pub fn to_json(value: &impl Serialize) -> Result<String> {
@@ -89,28 +93,41 @@ impl SchemaNote for SchemaProgress {
     const NAME: &str = "progress";
 }
 
-/// A script that this site has run before any peer had said which events it holds.
+/// The first own event of each lane that has come back, until the worker has compared them with the scripts.
+#[derive(Serialize, Deserialize, Default)]
+pub struct ReturnedLanes(BTreeMap<String, FirstReturned>);
+
 #[derive(Serialize, Deserialize)]
-pub struct BlindScript {
-    pub step: u32,
-    /// The own streams of the tables that it writes; None if they are not known.
-    pub written: Option<Vec<String>>,
-    /// The run in which it ran.
-    pub run: u64,
-    /// The time at which it began.
-    #[serde(with = "as_text")]
-    pub at: Hlc,
-    /// This site's own events at that time.
-    #[serde(with = "as_text")]
-    pub own: Clock,
+struct FirstReturned(#[serde(with = "as_text")] Dot);
+
+impl SchemaNote for ReturnedLanes {
+    const NAME: &str = "returned lanes";
 }
 
-/// All such scripts, until this site has its lost events back.
-#[derive(Serialize, Deserialize, Default)]
-pub struct BlindScripts(pub Vec<BlindScript>);
+impl ReturnedLanes {
+    /// Adds events, which are in the order of their lanes. Other transactions may add and take meanwhile.
+    pub fn add(dots: impl Iterator<Item = Dot>) -> Result<()> {
+        let mut firsts = BTreeMap::new();
+        dots.for_each(|dot| _ = firsts.entry(format!("{} {}", dot.stream, dot.lane)).or_insert(FirstReturned(dot)));
+        let statement = "INSERT INTO gundb.schema_note AS note VALUES ($1, $2::jsonb)
+                         ON CONFLICT (name) DO UPDATE SET value = excluded.value || note.value RETURNING name";
+        run(statement, &[Self::NAME, &to_json(&firsts)?]).map(drop)
+    }
 
-impl SchemaNote for BlindScripts {
-    const NAME: &str = "blind scripts";
+    /// Deletes the note, and returns its events.
+    pub fn take() -> Result<Vec<Dot>> {
+        let taken = run("DELETE FROM gundb.schema_note WHERE name = $1 RETURNING value::text", &[Self::NAME])?;
+        let firsts = taken.as_deref().map(parse::<Self>).transpose()?.unwrap_or_default();
+        Ok(firsts.0.into_values().map(|first| first.0).collect())
+    }
+}
+
+/// The steps that have missed rows which this site may not write, each with their table and scope.
+#[derive(Serialize, Deserialize, Default)]
+pub struct UnmarkedRows(pub BTreeSet<(u32, String, String)>);
+
+impl SchemaNote for UnmarkedRows {
+    const NAME: &str = "unmarked rows";
 }
 
 /// The error of the last attempt to run an entry.

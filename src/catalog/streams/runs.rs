@@ -67,9 +67,3 @@ pub fn site_if_any() -> Result<Option<SiteId>> {
 pub fn own_sites() -> Result<std::collections::BTreeSet<SiteId>> {
     spi::with_latest_snapshot(|| Ok(own_runs()?.into_iter().map(|(site, _)| site).chain(site_if_any()?).collect()))
 }
-
-/// Returns the runs that have begun here after a time. Those that a restore has lost are not among them.
-pub fn runs_after(at: Hlc) -> Result<BTreeSet<Run>> {
-    let statement = "SELECT DISTINCT run FROM gundb.own_run WHERE started > $1";
-    Query::owner(Mode::Latest).collect(statement, &[hlc_arg(at)?], |row| row.run(1))
-}

@@ -142,19 +142,17 @@ pub fn finish() -> Result<()> {
         doubts.entry((table, stream, Doubt::PassedOver)).or_default().push(key);
     }
     for ((table, stream, doubt), keys) in doubts {
-        let part = table::find(table.into())?.and_then(|tracked| tracked.part_in(&stream));
-        let append = if waiver.is_some() { append_marks } else { mark };
-        part.map_or(Ok(()), |part| append(&part, &keys, moment.step, doubt))?;
+        if let Some(part) = table::find(table.into())?.and_then(|tracked| tracked.part_in(&stream))
+            && (waiver.is_some() || is_writable(&part)?)
+        {
+            mark(&part, &keys, moment.step, doubt)?;
+        }
     }
     Ok(())
 }
 
 /// Appends events that change nothing, and that health reports until they are closed.
 pub fn mark(part: &Tracked, keys: &[String], step: u32, doubt: Doubt) -> Result<()> {
-    if is_writable(part)? { append_marks(part, keys, step, doubt) } else { Ok(()) }
-}
-
-fn append_marks(part: &Tracked, keys: &[String], step: u32, doubt: Doubt) -> Result<()> {
     catalog::note_contested(part.table, StreamId::of_name(part.stream_name()), keys)?;
     spi::as_table_owner(part.table, || {
         let mut appender = Appender::open(part)?;

@@ -7,8 +7,10 @@ pub mod duty;
 pub mod lists;
 mod moment;
 pub mod objects;
+mod returned;
 
 pub use moment::Moment;
+pub use returned::ReturnedWrites;
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::fold::EventPosition;
 use crate::tracked::{Action, Change};
 use crate::{Clock, Hlc, Run, SiteId, StreamId, happened_before};
 
@@ -43,9 +44,12 @@ impl Moment {
     }
 
     fn has_seen(&self, change: &Change, stream: StreamId) -> bool {
-        let (dot, hlc) = (change.mark.dot(stream), change.mark.hlc);
-        let is_before = happened_before(&dot, hlc, self.author, self.run, self.hlc, &self.context);
-        change.carried.is_some() || is_before && !self.lacking.contains(&stream)
+        change.carried.is_some() || self.has_seen_at(&change.mark, stream)
+    }
+
+    pub(super) fn has_seen_at(&self, mark: &EventPosition, stream: StreamId) -> bool {
+        happened_before(&mark.dot(stream), mark.hlc, self.author, self.run, self.hlc, &self.context)
+            && !self.lacking.contains(&stream)
     }
 
     /// Returns true if the step has changed a row at another site.

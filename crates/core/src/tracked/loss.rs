@@ -4,7 +4,7 @@
 //! Invariant: a loss stays until it is closed or one of its events is reverted, whatever is written later. The next
 //! write of a number may be just the next addition.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -16,7 +16,7 @@ use super::names::{is_named_like_reference, snake_case};
 use super::overlap::{ByRun, is_time_of_writing};
 use super::row::number;
 use crate::decimal::Decimal;
-use crate::fold::Causality;
+use crate::fold::{Causality, EventPosition};
 use crate::json::Json;
 
 /// The kind of a loss. Columns have the names of events.
@@ -238,6 +238,15 @@ impl<'c, C: Causality> History<'c, C> {
             .map(|one| (loss(one.winner), one))
             .map(|(loss, one)| (one, loss))
             .collect()
+    }
+
+    /// Returns true if the row exists, and a step has neither changed nor marked it since one of these writes.
+    pub fn lacks_step(&self, step: u32, writes: &BTreeSet<EventPosition>) -> bool {
+        let fold = self.fold();
+        let stands = |write: &&Change| writes.contains(&write.mark) && !fold.is_reverted(write);
+        let is_seen =
+            |write: &Change| self.changes.iter().any(|it| it.step == Some(step) && it.knew_of(write, self.causality));
+        !fold.lives.is_empty() && !self.changes.iter().filter(stands).all(is_seen)
     }
 
     /// Returns a move's delete as a conflict with itself, unless that is closed.

@@ -8,6 +8,7 @@ mod key_blocks;
 mod layouts;
 mod network;
 mod own_keys;
+mod returned;
 mod rows;
 mod specification;
 mod steps;

@@ -10,10 +10,10 @@ use uuid::Uuid;
 
 use super::network::{LIMA, Network, PARIS, TOKYO, site_id};
 
-const STREAM: StreamId = StreamId(Uuid::nil());
+pub const STREAM: StreamId = StreamId(Uuid::nil());
 
 /// Paris is the author, and all sites have one row.
-fn with_a_row() -> Network {
+pub fn with_a_row() -> Network {
     let mut network = Network::default();
     network.write(PARIS, INSERTED, json!({"price": 1, "seen": 1}));
     network.meet();
@@ -25,7 +25,7 @@ fn last_stamp(network: &Network) -> Hlc {
 }
 
 /// Returns step 1 at tokyo, whose script has just ended at paris.
-fn step_now(network: &Network) -> Moment {
+pub fn step_now(network: &Network) -> Moment {
     let run = Run::new(1).unwrap();
     Moment {
         step: 1,

@@ -75,6 +75,34 @@ async fn restored_follower_does_not_wait_for_its_events_of_a_withdrawn_scope() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn restored_follower_warns_of_returned_rows_in_a_scope_that_it_may_not_write() {
+    let firm = Firm::new(SCOPES).await;
+    let hub = &firm.hub;
+    let both = firm.shop("district", "north,south").await;
+    cut(&both).await;
+    let dumped = dump(&firm.server, "district");
+    let recovery = both.value("SELECT gundb.recovery_code()").await;
+    let clock = both.value("SELECT gundb.site_clock()").await;
+    both.run("INSERT INTO sale VALUES ('lost', 'south')").await;
+    let stick = both.value(&format!("SELECT gundb.export_bundle('{{*}}', '{clock}')")).await;
+    hub.run("DROP DATABASE district WITH (FORCE)").await;
+    hub.run("CREATE DATABASE district TEMPLATE template0").await;
+    restore(&firm.server, "district", &dumped);
+    let restored = firm.server.connect("district").await;
+    restored.run(&format!("SELECT gundb.join('{recovery}')")).await;
+    hub.run("SELECT gundb.grant_scope('district', 'south', withdraw => true)").await;
+    heal(&restored).await;
+    hub.run("SET LOCAL ROLE app; SELECT gundb.migrate('UPDATE sale SET code = id WHERE code IS NULL')").await;
+    until(&restored, "SELECT step = 1 FROM gundb.schema_status WHERE is_local").await;
+    restored.run(&format!("SELECT gundb.import_bundle('{stick}')")).await;
+    let missed =
+        "SELECT concat('[', string_agg(message, ' '), ']') FROM gundb.problem WHERE code = 'step_missed_write'";
+    until_says(&restored, missed, "rows of public.sale that a restore had lost. They are back, in scope/south").await;
+    restored.run("SELECT gundb.accept_schema()").await;
+    assert_eq!(restored.value(missed).await, "[]");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn script_converts_only_the_stranded_rows_of_a_withdrawn_scope() {
     let firm = Firm::new(SCOPES).await;
     let hub = &firm.hub;

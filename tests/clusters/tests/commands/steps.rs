@@ -108,6 +108,32 @@ async fn restored_follower_warns_of_its_rows_that_come_back_after_a_script() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn restored_follower_warns_of_its_rows_that_a_stick_brings_long_after_a_script() {
+    let mut pair = Pair::following().await;
+    pair.migrate("UPDATE product SET price = 1 WHERE price < 0").await;
+    pair.until_north("1 done").await;
+    pair.cut().await;
+    let backup = pair.restart(1, None).await;
+    let mut sticks = Vec::new();
+    for name in ["first", "second"] {
+        pair.north.run(&format!("INSERT INTO product (name, price) VALUES ('{name}', 0)")).await;
+        let clock = pair.hub.value("SELECT gundb.site_clock()").await;
+        sticks.push(pair.north.value(&format!("SELECT gundb.export_bundle('{{*}}', '{clock}')")).await);
+    }
+    pair.restart(1, Some(backup)).await;
+    pair.heal().await;
+    pair.migrate("UPDATE product SET price = 7 WHERE price = 0").await;
+    pair.until_north("2 done").await;
+    for (stick, rows) in sticks.iter().zip(["1 row", "2 rows"]) {
+        pair.north.run(&format!("SELECT gundb.import_bundle('{stick}')")).await;
+        until_says(&pair.hub, PROBLEMS, &format!("Step 2 ran late at a follower, and left out {rows}")).await;
+    }
+    assert!(!pair.hub.value(PROBLEMS).await.contains("Step 1"));
+    pair.hub.run("SELECT gundb.close_conflicts('product')").await;
+    until_says(&pair.north, PROBLEMS, "[]").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn later_rows_of_other_tables_neither_mislead_a_script_nor_stop_a_step() {
     let pair = recording().await;
     let Pair { hub, north, .. } = &pair;
