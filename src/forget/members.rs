@@ -2,7 +2,7 @@
 
 use crate::error::{Error, Result, state};
 use crate::forget::log::DatabaseLog;
-use crate::forget::{referring, reparented};
+use crate::forget::{referring, reparented, undone};
 use crate::log::run;
 use crate::monitoring::{ensure_readable, finding_row, sees_all};
 use crate::pg::attempt::short_lock_timeout;
@@ -258,13 +258,13 @@ pub fn check_forgotten() -> Result<Finding> {
         |stream| log.table(stream).map_or_else(|| Ok(Upcasts::default()), |table| catalog::upcasts(&table.name));
     let _limited = short_lock_timeout();
     let finding = members::with_moved_values(finding, log, &requests, Tool::Sql, upcasts)?;
-    let reparented = reparented::problems(log, &requests)?;
+    let doubts = [reparented::problems(log, &requests)?, undone::problems(log, &requests)?].concat();
     // Rows that refer to such a row must not be forgotten before somebody has decided about it.
     let is_premature = |usual: &Problem| {
-        usual.code == Code::OrderIncomplete && reparented.iter().any(|problem| problem.subject == usual.subject)
+        usual.code == Code::OrderIncomplete && doubts.iter().any(|problem| problem.subject == usual.subject)
     };
     if finding.problems.iter().any(is_premature) {
-        return Ok(Finding::of(Check::Forgotten, reparented, ""));
+        return Ok(Finding::of(Check::Forgotten, doubts, ""));
     }
-    Ok(finding.with_problems(Check::Forgotten, reparented))
+    Ok(finding.with_problems(Check::Forgotten, doubts))
 }

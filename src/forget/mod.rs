@@ -14,6 +14,7 @@
 //! | `referring` | the tables that keep an order open |
 //! | `claims` | the rows that have had a value to which others refer |
 //! | `taken`, `reparented` | the rows that a call takes; those among them that have got another parent |
+//! | `undone` | calls that were undone for some of their streams only |
 //! | `members` | acknowledgements, `gundb.forgotten`, receipts and the health checks |
 
 mod all;
@@ -27,3 +28,4 @@ pub mod referring;
 pub mod reparented;
 mod request;
 mod taken;
+mod undone;

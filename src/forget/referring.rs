@@ -9,6 +9,7 @@ use crate::forget::claims::{Claims, Parent};
 use crate::forget::log::DatabaseLog;
 use crate::forget::moved::{self, are_of_one_scope};
 use crate::forget::reach::{Reparented, declared_references_to, references_to};
+use crate::forget::undone::is_undone_elsewhere;
 use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::spi;
 use crate::tracking::past::forget::{property_at, readable_key, tracked_by};
@@ -17,10 +18,9 @@ use crate::tracking::table::declarations::own_sites;
 use crate::tracking::table::text_settings::Settings;
 use crate::tracking::table::{Part, Tracked, part};
 use gundb_core::StreamId;
-use gundb_core::forget::{Decision, Obstacle, Progress, Record, Request, restored_ms};
+use gundb_core::forget::{Decision, Obstacle, Progress, Record, Request};
 use gundb_core::log::Log;
 use gundb_core::members::DECLARED;
-use gundb_core::stream_name::group_of;
 use pgrx::pg_sys::Oid;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -72,18 +72,6 @@ pub fn add_obstacles(log: &DatabaseLog, stream: &StreamTable, requests: &mut [Re
         }
     }
     Ok(())
-}
-
-/// Returns true if an order's call was undone in another scope, whose rows are then meant to be there.
-fn is_undone_elsewhere(order: &Record, all: &[Request]) -> Result<bool> {
-    let call = order.with.unwrap_or(order.request);
-    let mut others = all.iter().filter(|it| it.belongs_to(call) && it.first.dot.stream != order.dot.stream).peekable();
-    if others.peek().is_none() {
-        return Ok(false);
-    }
-    let log = DatabaseLog::for_reading()?;
-    let is_scope = log.table(order.dot.stream).is_some_and(|stream| group_of(&stream.name).is_some());
-    Ok(is_scope && log.reading(|| restored_ms(&log, others))?.is_some())
 }
 
 /// Deletes the noted values of rows whose content is destroyed, unless other rows refer to them. The stream is locked.

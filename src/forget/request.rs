@@ -8,6 +8,7 @@ use crate::forget::reach::{
     Reparented, in_no_scope, places_of, stream_table, table_of_stream, warn_of_dropped_past, warn_of_namesakes,
 };
 use crate::forget::referring;
+use crate::forget::undone::old_streams;
 use crate::log::run;
 use crate::monitoring::reads_all_of;
 use crate::pg::attempt::LockTimeout;
@@ -194,10 +195,13 @@ sql_function! {
 sql_function! {
     /// `restore_forgotten(id)`
     fn gundb_restore_forgotten(call) {
-        let (mut count, old_streams) = (0, old_streams_of(call)?);
+        let (id, all) = (Uuid::from_bytes(call.required(call.uuid(0), "id")?), DatabaseLog::for_reading()?);
+        let old_streams = old_streams(&all, &spi::with_latest_snapshot(|| forget::requests_of(&all, id))?)?;
+        let mut count = 0;
         each_request(call, |log, table, request| {
             let has_order_in_scope = old_streams.contains(&table.name);
-            if is_history(&table.name)? && let Some(omission) = Omission::of(log, request, has_order_in_scope)? {
+            let is_table = is_history(&table.name)?;
+            if is_table && let Some(omission) = Omission::of(log, request, has_order_in_scope)? {
                 match omission.words(&table.name) {
                     (message, Some(hint)) => warning_with_hint(message, hint)?,
                     (message, None) => notice(message)?,
@@ -205,9 +209,10 @@ sql_function! {
                 return omission.settle(log, request);
             }
             let cut = keyring::read(|keys| cut_to_restore(keys.log()?, &table.name, request))?;
-            let doubt = forget::lost_concurrency(log, request)?;
+            let replaced = if is_table { forget::replaced_row(log, request)? } else { None };
+            let doubts = replaced.into_iter().chain(forget::lost_concurrency(log, request)?);
             let events = forget::restore_under(log, request, cut.as_ref())?;
-            if let Some(doubt) = doubt.filter(|_| !events.is_empty()) {
+            for doubt in doubts.filter(|_| !events.is_empty()) {
                 warning_with_hint(doubt, "Append an event that gives them the right values.")?;
             }
             let added = if events.is_empty() { Vec::new() } else { catalog::added_columns(table.table)? };
@@ -222,14 +227,6 @@ sql_function! {
         })?;
         Ok(ret::int8(count as i64))
     }
-}
-
-/// Returns the own streams of the tables in whose scopes an id has orders. Their events would bring a row back twice.
-fn old_streams_of(call: Call) -> Result<Vec<String>> {
-    let (id, all) = (Uuid::from_bytes(call.required(call.uuid(0), "id")?), DatabaseLog::for_reading()?);
-    let requests = spi::with_latest_snapshot(|| forget::requests_of(&all, id))?;
-    let streams = BTreeSet::from_iter(requests.iter().filter_map(|it| Some(&all.table(it.first.dot.stream)?.name)));
-    Ok(streams.into_iter().map(|name| catalog::scoped_in(name)).collect::<Result<Vec<_>>>()?.concat())
 }
 
 /// Returns the orders for a key of a table: one in each scope that has it. Any other stream takes the order itself.

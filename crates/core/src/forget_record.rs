@@ -266,8 +266,12 @@ impl Request {
     /// Returns true if the owner's word about an id applies to this request. Any site can claim that its order came
     /// with another one, and an order that has no content left takes no part.
     pub fn is_steered_by(&self, id: Uuid) -> bool {
-        let has_content = self.records.iter().any(|record| !record.is_destroyed && !record.is_empty);
-        self.first.request == id || self.belongs_to(id) && self.suspect(&self.first).is_none() && has_content
+        self.first.request == id || self.belongs_to(id) && self.suspect(&self.first).is_none() && self.has_content()
+    }
+
+    /// Returns true if this site has originals of the request.
+    pub fn has_content(&self) -> bool {
+        self.records.iter().any(|record| !record.is_destroyed && !record.is_empty)
     }
 
     /// Returns true if a person gave a key that no event has had, and has not confirmed it.

@@ -21,7 +21,7 @@
 //! | `recall` | the way of an order to sites that do not get its stream |
 //! | `stragglers` | events whose authors had not seen the order |
 //! | `restored` | appending the content of an order again |
-//! | `omission` | the rows of tracked tables that a restore leaves out |
+//! | `omission` | the rows of tracked tables that a restore leaves out or replaces |
 //! | `upkeep` | the way to destruction |
 //! | `destroy` | removal of originals, and of keys from orders |
 
@@ -59,13 +59,13 @@ pub use destroy::drop_keys;
 pub use hide::{UNEXPLAINED, fill_in, hide, learn, unexplained};
 pub use keep::Keep;
 pub use limited::{Limit, is_limited};
-pub use omission::{Omission, forgotten_changes};
+pub use omission::{Omission, forgotten_changes, replaced_row};
 pub use order::{Order, is_order};
 pub use other_keys::{OtherKey, former_keys, later_key};
 pub use outline::{has_outline, is_blank, outline};
 pub use recall::{Recall, Unanswered};
 pub use request::{EVENTS_MAX, ForgetError, Forgotten, Orders, Target, decide, forget, requests_of};
-pub use restored::{ids_of_copy, lost_concurrency, restore, restore_under, restored_id, restored_ms};
+pub use restored::{ids_of_copy, lost_concurrency, partly_undone_by, restore, restore_under, restored_id, restored_ms};
 pub(crate) use stragglers::straggler_dots;
 pub use upkeep::{UpkeepInput, run_due, run_due_with};
 

@@ -1,11 +1,11 @@
-//! The rows of tracked tables that a restore leaves out, since their events would do harm.
+//! The rows of tracked tables that a restore leaves out, since their events would do harm, and those that it replaces.
 
 use std::collections::BTreeSet;
 
 use uuid::Uuid;
 
-use super::lives::Lives;
-use super::{Decision, ForgetError, LogMut, Request, decide, is_limited, restored_ms};
+use super::lives::{Life, Lives};
+use super::{Decision, ForgetError, LogMut, Request, decide, ids_of_copy, is_limited, restored_ms};
 use crate::Event;
 use crate::fold::is_reverted;
 use crate::log::Log;
@@ -14,9 +14,9 @@ use crate::tracked::{Carried, DELETED, INSERTED, UPDATED};
 /// The reason why a request is not restored.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Omission {
-    /// It takes the past from before the table had scopes. The call's order in a scope brings the row back.
+    /// The request takes the past from before the table had scopes. The call's order in a scope brings the row back.
     BeforeScopes,
-    /// It takes an earlier row of this key, which another row has now.
+    /// The request takes an earlier row of this key, which another row has now.
     TakenKey(String),
     /// This site has only late changes of the row. The past that another site restores afterwards would replace them.
     PastDestroyed,
@@ -65,7 +65,8 @@ fn taken_key<L: Log>(log: &L, request: &Request) -> Result<Option<String>, L::Er
         return Ok(None);
     }
     let mut lives = Lives::new(log, request.first.dot.stream);
-    for key in BTreeSet::from_iter(originals(log, request)?.1.into_iter().filter_map(|event| event.key)) {
+    let events = originals(log, request, &named_ids(log, request)?)?;
+    for key in BTreeSet::from_iter(events.into_iter().filter_map(|event| event.key)) {
         if lives.of_key(&key)?.iter().any(|life| life.is_alive) {
             return Ok(Some(key));
         }
@@ -73,18 +74,37 @@ fn taken_key<L: Log>(log: &L, request: &Request) -> Result<Option<String>, L::Er
     Ok(None)
 }
 
-/// Returns the ids that a request names, and the originals that are left of them.
-fn originals<L: Log>(log: &L, request: &Request) -> Result<(BTreeSet<Uuid>, Vec<Event>), L::Error> {
+/// Returns a warning if the restore of a request is about to put an insert over another row that has its key.
+pub fn replaced_row<L: Log>(log: &L, request: &Request) -> Result<Option<String>, L::Error> {
+    let stream = request.first.dot.stream;
+    let named = named_ids(log, request)?;
+    let is_other = |life: &Life| life.is_alive && life.events().all(|event| !named.contains(&event.id));
+    for insert in forgotten_changes(log, request)?.into_iter().filter(|event| event.kind == INSERTED) {
+        if let Some(key) = &insert.key
+            && log.events_of_ids(stream, &ids_of_copy(&insert.id).into())?.is_empty()
+            && Lives::new(log, stream).of_key(key)?.iter().any(is_other)
+        {
+            return Ok(Some(format!(
+                "another row had key \"{key}\", and the restored one has replaced it; its values are in the history"
+            )));
+        }
+    }
+    Ok(None)
+}
+
+fn named_ids<L: Log>(log: &L, request: &Request) -> Result<BTreeSet<Uuid>, L::Error> {
     let ids = request.records.iter().map(|record| record.ids(log)).collect::<Result<Vec<_>, _>>()?;
-    let ids = BTreeSet::from_iter(ids.into_iter().flatten());
-    let dots = Vec::from_iter(log.events_of_ids(request.first.dot.stream, &ids)?.iter().map(|event| event.dot));
-    Ok((ids, log.originals(&dots)?))
+    Ok(ids.into_iter().flatten().collect())
+}
+
+fn originals<L: Log>(log: &L, request: &Request, named: &BTreeSet<Uuid>) -> Result<Vec<Event>, L::Error> {
+    log.originals(&Vec::from_iter(log.events_of_ids(request.first.dot.stream, named)?.iter().map(|event| event.dot)))
 }
 
 /// Returns the originals of the changes that a request names and that are not reverted, in total order.
 pub fn forgotten_changes<L: Log>(log: &L, request: &Request) -> Result<Vec<Event>, L::Error> {
-    let (ids, events) = originals(log, request)?;
-    let mut events = Vec::from_iter(events.into_iter().map(Carried::as_insert));
+    let ids = named_ids(log, request)?;
+    let mut events = Vec::from_iter(originals(log, request, &ids)?.into_iter().map(Carried::as_insert));
     let stands = |event: &Event| is_reverted(&event.id, |id| Ok::<_, ()>(ids.contains(id))) == Ok(false);
     events.retain(|event| [INSERTED, UPDATED, DELETED].contains(&event.kind.as_str()) && stands(event));
     events.sort_by(Event::cmp_total);

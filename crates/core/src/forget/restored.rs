@@ -174,20 +174,49 @@ pub fn restored_ms<'a, L: Log>(
     log: &L,
     requests: impl IntoIterator<Item = &'a Request>,
 ) -> Result<Option<u64>, L::Error> {
-    for Request { first, records, .. } in requests {
-        if first.restored_ms.is_some() {
-            return Ok(first.restored_ms);
+    for request in requests {
+        let copied_ms = || Ok(first_copy(log, request)?.map(|copy| copy.hlc.millis()));
+        if let found @ Some(_) = request.first.restored_ms.map_or_else(copied_ms, |at_ms| Ok(Some(at_ms)))? {
+            return Ok(found);
         }
-        let parts = records.iter().map(|record| record.ids(log)).collect::<Result<Vec<_>, _>>()?;
-        let named: BTreeSet<_> = parts.iter().flatten().collect();
-        for ids in &parts {
-            // A request that follows a restored one names the originals and their copies.
-            let ids = ids.iter().flat_map(ids_of_copy).filter(|id| !named.contains(id)).collect();
-            let copies = log.events_of_ids(first.dot.stream, &ids)?;
-            let counting = copies.iter().filter(|copy| copy.hlc > first.hlc || !is_shortened(copy));
-            if let Some(hlc) = counting.map(|copy| copy.hlc).min() {
-                return Ok(Some(hlc.millis()));
-            }
+    }
+    Ok(None)
+}
+
+fn first_copy<L: Log>(log: &L, Request { first, records, .. }: &Request) -> Result<Option<Event>, L::Error> {
+    let parts = records.iter().map(|record| record.ids(log)).collect::<Result<Vec<_>, _>>()?;
+    let named: BTreeSet<_> = parts.iter().flatten().collect();
+    for ids in &parts {
+        // A request that follows a restored one names the originals and their copies.
+        let ids = ids.iter().flat_map(ids_of_copy).filter(|id| !named.contains(id)).collect();
+        let copies = log.events_of_ids(first.dot.stream, &ids)?.into_iter();
+        let counting = copies.filter(|copy| copy.hlc > first.hlc || !is_shortened(copy));
+        if let found @ Some(_) = counting.min_by_key(|copy| copy.hlc) {
+            return Ok(found);
+        }
+    }
+    Ok(None)
+}
+
+/// Returns a site that has undone all that it held of a call's requests, while those that it lacked are still to
+/// destroy content here. A site that has left one of its own in force has meant to restore only a part.
+pub fn partly_undone_by<L: Log>(log: &L, call: &[&Request]) -> Result<Option<SiteId>, L::Error> {
+    let is_open = |request: &Request| request.has_content() && request.first.decision.is_none();
+    if !call.iter().any(|request| is_open(request)) {
+        return Ok(None);
+    }
+    let mut copies = BTreeMap::new();
+    let mut in_force = Vec::new();
+    for request in call.iter().filter(|request| request.first.restored_ms.is_none()) {
+        match first_copy(log, request)? {
+            Some(copy) => _ = copies.insert(copy.epoch_id(), copy),
+            None => in_force.extend(request.records.iter().any(|record| !record.is_empty).then_some(*request)),
+        }
+    }
+    for (epoch, copy) in copies.iter().filter(|_| in_force.iter().any(|request| is_open(request))) {
+        let context = log.epoch_clock(epoch)?.unwrap_or_default();
+        if !in_force.iter().any(|Request { first, .. }| has_seen(copy, &context, &first.dot, first.hlc)) {
+            return Ok(Some(epoch.site));
         }
     }
     Ok(None)

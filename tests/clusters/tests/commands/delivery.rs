@@ -81,30 +81,6 @@ async fn device_writes_a_table_by_its_name_and_is_told_of_stranded_changes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn device_does_not_restore_a_late_change_without_the_past_of_its_row() {
-    let (firm, directory) = (Firm::new(SCOPES).await, TempDir::new().unwrap());
-    let (hub, north) = (&firm.hub, firm.shop("north", "north").await);
-    hub.run("INSERT INTO sale VALUES ('ann', 'north', 'early')").await;
-    until_says(&north, SALES, "ann").await;
-    let till = device(&directory, "till", &firm.invite("till", "north"));
-    till.says(&["forgotten", "after", "0s"]);
-    till.says(&["sync", "--once"]);
-    cut(&north).await;
-    north.run("UPDATE sale SET code = 'late' WHERE id = 'ann'").await;
-    let order = hub.value("SELECT id FROM gundb.forget('sale', 'ann')").await;
-    till.says(&["sync", "--once"]);
-    has(till.says(&["forgotten"]), "destroyed");
-    till.says(&["forgotten", "after", "7d"]);
-    heal(&north).await;
-    until(hub, "SELECT count(*) = 2 FROM gundb.event WHERE stream = 'scope/north' AND type = 'gundb.Forgotten'").await;
-    till.says(&["sync", "--once"]);
-    let (_, said) = tells(&till, &["forgotten", "restore", &order]);
-    assert!(said.contains("this site has destroyed its past") && said.contains("0 events"), "{said}");
-    hub.run(&format!("SELECT gundb.restore_forgotten('{order}')")).await;
-    assert_eq!(hub.value("SELECT code FROM sale WHERE id = 'ann'").await, "late");
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn events_that_stay_by_choice_are_counted_and_fail_no_sync() {
     let world = World::new().await;
     let till = Store { at: world.path(&world.enrol("till").await) };

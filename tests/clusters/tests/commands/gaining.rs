@@ -8,7 +8,7 @@ use crate::trust::{dump, restore, until_says};
 use gundb_clusters::Session;
 use gundb_clusters::daemon::output;
 
-const SHARE: &str = r#"SELECT gundb.track_schema(options => '{"sale": {"sum": ["total"]}}')"#;
+pub(super) const SHARE: &str = r#"SELECT gundb.track_schema(options => '{"sale": {"sum": ["total"]}}')"#;
 const HEALTH: &str = "SELECT message FROM gundb.health";
 
 async fn conflicts(site: &Session) -> String {

@@ -26,6 +26,7 @@ mod silence;
 mod sites;
 mod steps;
 mod syncs;
+mod undoing;
 mod world;
 mod years;
 

@@ -72,9 +72,8 @@ impl Edge {
                 let stream = writing.state.definitions.name(request.first.dot.stream).unwrap_or_default();
                 let group = group_of_table(writing, stream)?;
                 let has_order_in_scope = group.is_some_and(|group| streams.iter().any(|other| covers(&group, other)));
-                if is_tracked(writing, stream)?
-                    && let Some(omission) = Omission::of(writing, request, has_order_in_scope)?
-                {
+                let is_table = is_tracked(writing, stream)?;
+                if is_table && let Some(omission) = Omission::of(writing, request, has_order_in_scope)? {
                     warnings.push(match omission.words(stream) {
                         (message, Some(hint)) => format!("{message}. {hint}"),
                         (message, None) => message,
@@ -83,9 +82,10 @@ impl Edge {
                     continue;
                 }
                 let cut = cut_to_restore(writing, stream, request)?;
-                let doubt = forget::lost_concurrency(writing, request)?;
+                let replaced = if is_table { forget::replaced_row(writing, request)? } else { None };
+                let doubts = replaced.into_iter().chain(forget::lost_concurrency(writing, request)?);
                 let events = forget::restore_under(writing, request, cut.as_ref())?;
-                warnings.extend(doubt.filter(|_| !events.is_empty()));
+                warnings.extend(doubts.filter(|_| !events.is_empty()));
                 count += events.len() as u64;
             }
             Ok((count, warnings))
