@@ -229,8 +229,17 @@ impl<'c, C: Causality> History<'c, C> {
             let repeated = beside.filter(|it| adds(later) && adds(it) || disagree(later, it));
             found.extend(repeated.map(|earlier| RowConflict::of_whole(ConflictKind::Overlap, later, earlier)));
         }
-        let doubts =
-            self.changes.iter().filter(|change| change.doubt.is_some() && !is_gone && !fold.is_reverted(change));
+        // Another follower may have had all that the one with the doubt has passed over.
+        let is_converted = |doubt: &Change| {
+            let writes =
+                || self.changes.iter().filter(|it| it.step != doubt.step && !it.is_empty_update() && knew(doubt, it));
+            let converts = |step: &&Change| step.step == doubt.step && writes().all(|write| knew(step, write));
+            doubt.doubt == Some(Doubt::PassedOver) && steps.iter().any(converts)
+        };
+        let doubts = self
+            .changes
+            .iter()
+            .filter(|it| it.doubt.is_some() && !is_gone && !fold.is_reverted(it) && !is_converted(it));
         found.extend(doubts.map(|change| RowConflict::of_whole(ConflictKind::Overlap, change, change)));
         let loss = |step: &Change| Loss::OfStep(step.step.unwrap_or_default(), step.doubt.unwrap_or(Doubt::Concurrent));
         self.unclosed(&fold, found)

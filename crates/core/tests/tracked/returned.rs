@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use gundb_core::migration::{Moment, ReturnedWrites};
-use gundb_core::tracked::{Change, DELETED, STEP, UPDATED};
+use gundb_core::tracked::{Change, DELETED, DOUBT, Doubt, Loss, STEP, UPDATED};
 use gundb_core::{Clock, Dot, Hlc, Lane, Run, StreamId};
 use serde_json::json;
 use uuid::Uuid;
@@ -75,6 +75,21 @@ fn only_a_conversion_that_has_seen_the_write_counts() {
     network.send(TOKYO, LIMA);
     convert(&mut network, LIMA);
     assert!(!is_missed(&network, &moment, &[], &Clock::new()));
+}
+
+#[test]
+fn mark_ends_when_another_follower_has_converted_all_that_it_doubts() {
+    for has_write in [false, true] {
+        let (mut network, _) = with_a_lost_write();
+        if has_write {
+            network.send(TOKYO, LIMA);
+        }
+        network.append(TOKYO, network.new_id(), UPDATED, json!({}), json!({STEP: 1, DOUBT: Doubt::PassedOver.name()}));
+        convert(&mut network, LIMA);
+        let history = network.history();
+        let is_marked = history.beside_steps(|_| false).iter().any(|it| it.1 == Loss::OfStep(1, Doubt::PassedOver));
+        assert_eq!(is_marked, !has_write);
+    }
 }
 
 #[test]
