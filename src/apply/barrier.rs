@@ -4,6 +4,7 @@
 use crate::catalog::{self, Following, OutstandingStep, STEP_MADE, SchemaNote};
 use crate::error::Result;
 use crate::log::run;
+use crate::state::transaction;
 use gundb_core::apply::{Verdict, Wait};
 use gundb_core::stream_name::SCHEMA_STREAM;
 use gundb_core::{Event, SiteId, StreamId};
@@ -48,7 +49,11 @@ impl Barrier {
     }
 
     pub fn store(&mut self) -> Result<()> {
-        let store = || OutstandingStep { blocks_since_ms: Some(run::now_ms()) }.write();
-        if core::mem::take(&mut self.is_new) { store() } else { Ok(()) }
+        if !core::mem::take(&mut self.is_new) {
+            return Ok(());
+        }
+        // The step's own event may be no news, if only other streams of its transaction were missing.
+        transaction::with(|t| t.peers_changed = true);
+        OutstandingStep { blocks_since_ms: Some(run::now_ms()) }.write()
     }
 }

@@ -55,6 +55,21 @@ async fn script_converts_the_rows_whose_changes_have_not_come_with_its_step() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn events_do_not_wait_for_a_step_whose_other_scopes_come_later() {
+    let firm = Firm::new(SCOPES).await;
+    let hub = &firm.hub;
+    let north = firm.shop("north", "north").await;
+    hub.run("SET LOCAL ROLE app; SELECT gundb.migrate('UPDATE sale SET code = id WHERE code IS DISTINCT FROM id')")
+        .await;
+    until(hub, "SELECT count(*) = 2 FROM gundb.schema_status WHERE state = 'done' AND step = 1").await;
+    cut(&north).await;
+    hub.run("INSERT INTO product VALUES (7)").await;
+    let bundle = hub.value("SELECT gundb.export_bundle()").await;
+    north.run(&format!("SELECT gundb.import_bundle('{bundle}')")).await;
+    until(&north, "SELECT count(*) = 1 FROM product").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn restored_follower_does_not_wait_for_its_events_of_a_withdrawn_scope() {
     let firm = Firm::new(SCOPES).await;
     let hub = &firm.hub;
