@@ -33,6 +33,8 @@ struct Writes {
     inserted: HashSet<Oid>,
     /// Tables among those that were written once a table with scopes had been read; None before that.
     from_scopes: Option<HashSet<Oid>>,
+    /// Tables that any statement has read.
+    read: HashSet<Oid>,
     /// True if CREATE TABLE AS has run.
     has_filled: bool,
 }
@@ -69,7 +71,9 @@ pub fn run(part: &mut Part, lines: &[usize]) -> Result<()> {
     for (table, _) in were_tracked.iter().filter(|(table, _)| !still_tracked.contains(table)) {
         warn_of_untracked(*table)?;
     }
-    tracked.retain(|(table, _)| writes.everywhere.contains(table) || writes.once.contains(table));
+    let unwritten =
+        tracked.extract_if(.., |(table, _)| !writes.everywhere.contains(table) && !writes.once.contains(table));
+    part.read = unwritten.filter(|(table, _)| writes.read.contains(table)).map(|(_, stream)| stream).collect();
     part.written = Some(tracked.iter().map(|(_, stream)| stream.clone()).collect());
     let from_scopes =
         tracked.iter().filter(|(table, _)| writes.from_scopes.as_ref().is_some_and(|all| all.contains(table)));
@@ -170,7 +174,9 @@ impl Writes {
         let written = roots(&written)?;
         let has_written = !written.is_empty();
         self.has_filled |= statement.has_filled;
-        for table in if self.from_scopes.is_none() { roots(&Vec::from_iter(statement.read))? } else { Vec::new() } {
+        let read = roots(&Vec::from_iter(statement.read))?;
+        self.read.extend(&read);
+        for table in if self.from_scopes.is_none() { read } else { Vec::new() } {
             if catalog::is_tracked(table)? && table::find(table)?.is_some_and(|tracked| tracked.is_divided()) {
                 self.from_scopes.get_or_insert_default();
             }

@@ -22,8 +22,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A script of another site that has run here, and has written tracked tables.
 struct Script {
     moment: Moment,
-    /// The own streams of those tables; None if they are not known.
-    written: Option<Vec<String>>,
+    /// The own streams of the tables that it reads or writes; None if they are not known.
+    streams: Option<Vec<String>>,
     /// This site's first reports of the step.
     reports: Vec<(Dot, Hlc)>,
 }
@@ -41,7 +41,7 @@ pub fn mark_missed(plan: &Plan) -> Result<bool> {
     let scripts = scripts(plan)?;
     for (table, stream) in catalog::tracked_tables()? {
         let scripts =
-            Vec::from_iter(scripts.iter().filter(|it| it.written.as_ref().is_none_or(|all| all.contains(&stream))));
+            Vec::from_iter(scripts.iter().filter(|it| it.streams.as_ref().is_none_or(|all| all.contains(&stream))));
         let Some(tracked) = table::find(table)?.filter(|_| !scripts.is_empty()) else { continue };
         for part in tracked.parts()? {
             if firsts.iter().any(|first| first.stream == StreamId::of_name(part.stream_name())) {
@@ -67,7 +67,7 @@ fn scripts(plan: &Plan) -> Result<Vec<Script>> {
             let reports = catalog::first_reports_of(moment.step)?.into_iter().filter(|report| report.dot.site == own);
             scripts.push(Script {
                 moment,
-                written: part.written,
+                streams: part.written.map(|written| [written, part.read].concat()),
                 reports: reports.map(|it| (it.dot, it.hlc)).collect(),
             });
         }

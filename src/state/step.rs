@@ -30,6 +30,9 @@ pub struct Part {
     /// The streams among these whose tables it has written once it had read a table with scopes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub from_scopes: Vec<String>,
+    /// The own streams of the tracked tables that it only reads.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub read: Vec<String>,
     /// The streams in which it has changed rows.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changed: Vec<String>,

@@ -122,11 +122,13 @@ async fn restored_follower_warns_of_its_rows_that_a_stick_brings_long_after_a_sc
     }
     pair.restart(1, Some(backup)).await;
     pair.heal().await;
-    pair.migrate("UPDATE product SET price = 7 WHERE price = 0").await;
-    pair.until_north("2 done").await;
+    // The script only reads the lost rows.
+    pair.migrate("CREATE TABLE offer (id int PRIMARY KEY, price int)").await;
+    pair.migrate("UPDATE offer o SET price = p.price FROM product p WHERE p.id = o.id AND o.price <> p.price").await;
+    pair.until_north("3 done").await;
     for (stick, rows) in sticks.iter().zip(["1 row", "2 rows"]) {
         pair.north.run(&format!("SELECT gundb.import_bundle('{stick}')")).await;
-        until_says(&pair.hub, PROBLEMS, &format!("Step 2 ran late at a follower, and left out {rows}")).await;
+        until_says(&pair.hub, PROBLEMS, &format!("Step 3 ran late at a follower, and left out {rows}")).await;
     }
     assert!(!pair.hub.value(PROBLEMS).await.contains("Step 1"));
     pair.hub.run("SELECT gundb.close_conflicts('product')").await;

@@ -27,7 +27,7 @@ async fn device_does_not_restore_a_late_change_without_the_past_of_its_row() {
     has(till.says(&["forgotten"]), "destroyed");
     till.says(&["forgotten", "after", "7d"]);
     heal(&north).await;
-    until(hub, "SELECT count(*) = 2 FROM gundb.event WHERE stream = 'scope/north' AND type = 'gundb.Forgotten'").await;
+    until(hub, r#"SELECT count(*) = 2 FROM tracked."scope/north" WHERE type = 'gundb.Forgotten'"#).await;
     till.says(&["sync", "--once"]);
     let (_, said) = tells(&till, &["forgotten", "restore", &order]);
     assert!(said.contains("this site has destroyed its past") && said.contains("0 events"), "{said}");
@@ -66,7 +66,7 @@ async fn undoing_leaves_no_warning_about_the_past_before_scopes() {
     let firm = Firm::new(SHARE).await;
     let hub = &firm.hub;
     hub.run(SCOPES).await;
-    until(hub, "SELECT count(*) = 2 FROM gundb.event WHERE stream = 'scope/north'").await;
+    until(hub, r#"SELECT count(*) = 2 FROM tracked."scope/north""#).await;
     hub.run("UPDATE sale SET shop = 'south' WHERE id = 'n'").await;
     let order = hub.value("SELECT id FROM gundb.forget_all('n', '{sale}')").await;
     hub.run(&format!("SELECT gundb.restore_forgotten('{order}')")).await;
